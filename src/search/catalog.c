@@ -29,6 +29,9 @@ static void discard_derived(struct catalog_entry *entry, const char *error)
     struct search_index_stats stats;
     search_index_stats_read(derived->index, &stats);
     memory_waits_now(MEMORY_INDEXES, &derived->uncounted_bytes, stats.bytes + derived->stale.bytes);
+    entry->catalog->discard_count++;
+    entry->catalog->discarded.search_count += stats.graphs.search_count;
+    entry->catalog->discarded.change_count += stats.graphs.change_count + stats.graphs.node_count;
     derived->next_garbage = entry->catalog->garbage;
     entry->catalog->garbage = derived;
     entry->derived = NULL;
@@ -144,6 +147,7 @@ struct search_catalog *catalog_create(struct keyspace *keyspace)
 {
     struct search_catalog *catalog = memory_alloc_zero(sizeof(*catalog));
     catalog->keyspace = keyspace;
+    catalog->graph_vectors_min = SEARCH_GRAPH_VECTORS_MIN;
     catalog->observer = (struct keyspace_observer){ .context = catalog,
                                                     .changed = on_changed,
                                                     .flushed = on_flushed,
@@ -352,6 +356,7 @@ void catalog_totals_read(const struct search_catalog *catalog, struct catalog_st
 {
     *stats = (struct catalog_stats){ .stale_count = catalog->lag.stale_count,
                                      .is_backfilling = catalog->lag.backfill_count > 0,
+                                     .index.graphs = catalog->discarded,
                                      .backfill_share = 1,
                                      .failure_count = catalog->failure_count,
                                      .query_count = catalog->query_count };
@@ -365,6 +370,11 @@ void catalog_totals_read(const struct search_catalog *catalog, struct catalog_st
         stats->index.bytes += own.index.bytes;
         stats->index.dead_bytes += own.index.dead_bytes;
         stats->index.vector_bytes += own.index.vector_bytes;
+        stats->index.graphs.unlinked_count += own.index.graphs.unlinked_count;
+        stats->index.graphs.node_count += own.index.graphs.node_count;
+        stats->index.graphs.change_count += own.index.graphs.change_count;
+        stats->index.graphs.search_count += own.index.graphs.search_count;
+        stats->index.graphs.bytes += own.index.graphs.bytes;
     }
 }
 

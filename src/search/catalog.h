@@ -53,6 +53,15 @@ void catalog_work(struct search_catalog *catalog, time_ms wall_ms, int64_t *work
 /* While backfills are paused, queries of their indexes fail with an OOM error. */
 void catalog_pause_backfills(struct search_catalog *catalog, bool is_paused);
 
+enum graph_mode {
+    GRAPHS_GROW,
+    GRAPHS_SHRINK, /* memory is short: no vector is linked */
+    GRAPHS_HOLD,   /* no graph changes, since the cache file is being read or written */
+};
+void catalog_set_graph_mode(struct search_catalog *catalog, enum graph_mode mode);
+/* Tests lower the number of vectors from which a field has a graph. */
+void catalog_set_graph_minimum(struct search_catalog *catalog, size_t vectors_min);
+
 /* For DROPINDEX DD, once a run has waited: visits a few keys from `cursor` on, beginning at 0, and
  * returns the next cursor, or 0 at the end. Each key is in the index at that moment, and `visit`
  * may delete it. */
@@ -76,6 +85,7 @@ struct catalog_lag {
     size_t backfill_count;
     bool is_paused;        /* see catalog_pause_backfills */
     size_t bloated_count;  /* indexes of which more than a quarter is dead */
+    size_t graph_count;    /* indexes whose graphs have work, now or once they are not held */
     size_t awaiting_count; /* queries that wait for a backfill */
 };
 struct catalog_lag catalog_lag(const struct search_catalog *catalog);

@@ -38,7 +38,7 @@ struct catalog_entry {
 
     struct list_link busy_link; /* in the catalog's list, while the index may have work */
     struct heap_node timer;     /* in the catalog's heap, for its earliest field that expires */
-    bool tidies_next;
+    unsigned turn_count;
     struct catalog_lag lag; /* its part of the catalog's */
 
     uint64_t failure_count, query_count;
@@ -59,6 +59,10 @@ struct search_catalog {
     struct search_document document; /* serves one key after another */
     struct derived *garbage;         /* owned */
     uint64_t failure_count, query_count;
+    enum graph_mode graph_mode;
+    size_t graph_vectors_min;
+    uint64_t discard_count;            /* how often an index has lost what it had derived */
+    struct graph_totals discarded;     /* the counters that those had reached */
     bool TEST_FIELD(skips_stale_keys); /* a planted bug: a query does not wait for stale keys */
 
     /* The memory of all queries. */

@@ -63,6 +63,15 @@
 #define SEARCH_CURSORS_MAX           1000
 #define SEARCH_CURSOR_IDLE_MS_MAX    300000
 
+/* A field has a graph from so many vectors on. Fewer are scanned about as fast. */
+#define SEARCH_GRAPH_VECTORS_MIN 1024
+/* M and EF_CONSTRUCTION count as the nearest value within these bounds. A query that needs a wider
+ * search scans instead, and so do all queries for the vectors beyond the last node. */
+#define SEARCH_GRAPH_M_MIN     2u
+#define SEARCH_GRAPH_M_MAX     128u
+#define SEARCH_GRAPH_WIDTH_MAX 8192u
+#define SEARCH_GRAPH_NODES_MAX 0x7fffffffu
+
 /* A request or a scan of more bytes than this is large. While all scans together have more than
  * their limit, the large ones run one after the other. Beyond theirs, large requests are refused.
  */

@@ -1,4 +1,4 @@
-/* The work that keeps indexes true to the keys: reading stale keys, backfills, and tidying.
+/* The work that keeps indexes true to the keys: reading stale keys, backfills, tidying, and graphs.
  *
  * A document enters an index in one way only: its key is stale, and is read. A backfill merely
  * makes keys stale, a few at a time. */
@@ -17,6 +17,8 @@
 #define SMALL_DATABASE_KEYS 256
 /* Fewer dead bytes are not worth a writer's wait, whatever their share. */
 #define BLOAT_BYTES_MIN (4 * MIB)
+/* While keys are stale, the graphs get only one in so many turns. Queries wait for those keys. */
+#define GRAPH_TURN_SHARE 8
 /* FT.INFO shows so much of a key that could not be indexed. */
 #define FAILED_KEY_SIZE_MAX KIB
 
@@ -28,6 +30,7 @@ static void set_lag(struct catalog_entry *entry, struct catalog_lag lag)
     sum->stale_count = sum->stale_count - entry->lag.stale_count + lag.stale_count;
     sum->backfill_count = sum->backfill_count - entry->lag.backfill_count + lag.backfill_count;
     sum->bloated_count = sum->bloated_count - entry->lag.bloated_count + lag.bloated_count;
+    sum->graph_count = sum->graph_count - entry->lag.graph_count + lag.graph_count;
     entry->lag = lag;
 }
 
@@ -49,6 +52,19 @@ static bool may_backfill(const struct catalog_entry *entry)
     return entry->backfill.is_running && !upkeep_is_paused(entry);
 }
 
+static struct graph_policy policy_of(const struct search_catalog *catalog)
+{
+    return (struct graph_policy){ .vectors_min = catalog->graph_vectors_min,
+                                  .may_grow = catalog->graph_mode != GRAPHS_SHRINK };
+}
+
+/* A graph waits for the backfill, as queries do. One from a file needs all its vectors too. */
+static bool may_build_graphs(const struct catalog_entry *entry)
+{
+    return entry->lag.graph_count > 0 && !entry->backfill.is_running &&
+           entry->catalog->graph_mode != GRAPHS_HOLD;
+}
+
 /* No dead byte counts towards maxmemory. If those beyond a quarter did, eviction would go on taking
  * keys for memory that is already on its way back. The wait of writers is what limits them. */
 void upkeep_account(struct catalog_entry *entry)
@@ -59,11 +75,16 @@ void upkeep_account(struct catalog_entry *entry)
     memory_waits_now(MEMORY_INDEXES, &derived->uncounted_bytes, stats.dead_bytes);
 
     bool is_untidy = search_index_is_untidy(derived->index);
-    bool is_bloated = is_untidy && stats.dead_bytes > MAX(stats.bytes / 4, (size_t)BLOAT_BYTES_MIN);
+    /* No writer waits for a graph's dead nodes, since new ones take their places. */
+    size_t bloat_max = MAX((stats.bytes - stats.graphs.bytes) / 4, (size_t)BLOAT_BYTES_MIN);
+    bool is_bloated = is_untidy && stats.dead_bytes - stats.graphs.dead_bytes > bloat_max;
+    bool has_graph_work = search_index_has_graph_work(derived->index, policy_of(entry->catalog));
     set_lag(entry, (struct catalog_lag){ .stale_count = derived->stale.queued_count,
                                          .backfill_count = entry->backfill.is_running,
-                                         .bloated_count = is_bloated });
-    set_busy(entry, is_untidy || may_backfill(entry) || derived->stale.queued_count > 0);
+                                         .bloated_count = is_bloated,
+                                         .graph_count = has_graph_work });
+    set_busy(entry, is_untidy || may_backfill(entry) || derived->stale.queued_count > 0 ||
+                        may_build_graphs(entry));
     heap_set(&entry->catalog->timers, &entry->timer, heap_due_ms(&derived->stale.timers));
 }
 
@@ -219,6 +240,20 @@ void catalog_pause_backfills(struct search_catalog *catalog, bool is_paused)
 
 /* ---- All indexes ---- */
 
+void catalog_set_graph_mode(struct search_catalog *catalog, enum graph_mode mode)
+{
+    if (catalog->graph_mode == mode) return;
+    catalog->graph_mode = mode;
+    for (size_t i = 0; i < catalog->count; i++) upkeep_account(catalog->entries[i]);
+}
+
+void catalog_set_graph_minimum(struct search_catalog *catalog, size_t vectors_min)
+{
+    ensure(vectors_min > 0);
+    catalog->graph_vectors_min = vectors_min;
+    for (size_t i = 0; i < catalog->count; i++) upkeep_account(catalog->entries[i]);
+}
+
 bool catalog_has_work(const struct search_catalog *catalog, time_ms wall_ms)
 {
     return !list_is_empty(&catalog->busy) || heap_due_ms(&catalog->timers) <= wall_ms;
@@ -227,11 +262,13 @@ bool catalog_has_work(const struct search_catalog *catalog, time_ms wall_ms)
 /* Tidying gets every other turn of an index, or else steady writes would put it off for ever. */
 static void take_turn(struct catalog_entry *entry, time_ms wall_ms, int64_t *work)
 {
-    if (entry->tidies_next && search_index_is_untidy(entry->derived->index))
-        search_index_tidy(entry->derived->index, work);
-    else
+    struct search_index *index = entry->derived->index;
+    unsigned turn = ++entry->turn_count;
+    if (turn % 2 == 0 && search_index_is_untidy(index))
+        search_index_tidy(index, work);
+    else if (turn % GRAPH_TURN_SHARE != GRAPH_TURN_SHARE - 1 || !may_build_graphs(entry))
         while (*work > 0 && index_step(entry, wall_ms, work)) {}
-    entry->tidies_next = !entry->tidies_next;
+    if (may_build_graphs(entry)) search_index_build_graphs(index, policy_of(entry->catalog), work);
     set_busy(entry, false); /* if it has more work, it joins the end of the list */
     upkeep_account(entry);
 }

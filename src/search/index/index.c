@@ -306,6 +306,33 @@ uint64_t search_index_scan_keys(const struct search_index *index, uint64_t curso
     return id == ID_END ? 0 : id;
 }
 
+/* ---- Graphs ---- */
+
+struct vector_store *search_index_vectors(const struct search_index *index, size_t field)
+{
+    return index->fields[field].vectors;
+}
+
+bool search_index_has_graph_work(const struct search_index *index, struct graph_policy policy)
+{
+    for (size_t i = 0; index->has_vectors && i < index->field_count; i++) {
+        const struct vector_store *store = index->fields[i].vectors;
+        if (store != NULL && vector_store_has_graph_work(store, policy)) return true;
+    }
+    return false;
+}
+
+/* The fields take turns, so that steady writes to one do not starve the others. */
+void search_index_build_graphs(struct search_index *index, struct graph_policy policy,
+                               int64_t *work)
+{
+    for (size_t i = 0; i<index->field_count && * work> 0; i++) {
+        index->graph_field = (index->graph_field + 1) % index->field_count;
+        struct vector_store *store = index->fields[index->graph_field].vectors;
+        if (store != NULL) vector_store_build(store, policy, work);
+    }
+}
+
 /* ---- Figures ---- */
 
 static size_t share_of(size_t bytes, uint64_t part, uint64_t whole)
@@ -327,11 +354,15 @@ void search_index_stats_read(const struct search_index *index, struct search_ind
 {
     const struct doc_table *docs = &index->docs;
     size_t vector_bytes = 0, dead_vector_bytes = 0;
+    struct graph_totals graphs = { 0 };
     for (size_t i = 0; index->has_vectors && i < index->field_count; i++) {
         if (index->fields[i].vectors == NULL) continue;
+        vector_store_graph_stats_add(index->fields[i].vectors, &graphs);
         vector_bytes += vector_store_bytes(index->fields[i].vectors);
         dead_vector_bytes += vector_store_dead_bytes(index->fields[i].vectors);
     }
+    vector_bytes += graphs.bytes;
+    dead_vector_bytes += graphs.dead_bytes;
     uint64_t keyed_count = table_count(docs->by_key);
     uint64_t live_count = keyed_count - docs->dropped_count;
     if (docs->dropped_count > 0)
@@ -353,5 +384,6 @@ void search_index_stats_read(const struct search_index *index, struct search_ind
             fixed + doc_bytes + docs->tombstone_tree_bytes + index->record_bytes + vector_bytes,
         .dead_bytes = dead + docs->tombstone_tree_bytes + dead_vector_bytes,
         .vector_bytes = vector_bytes,
+        .graphs = graphs,
     };
 }

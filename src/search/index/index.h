@@ -7,7 +7,7 @@
 #define EIR_SEARCH_INDEX_INDEX_H
 
 #include "base/hash.h"
-#include "search/document.h"
+#include "search/vector/vectors.h"
 
 struct search_index;
 
@@ -35,11 +35,19 @@ uint64_t search_index_scan_keys(const struct search_index *index, uint64_t curso
 bool search_index_is_untidy(const struct search_index *index);
 void search_index_tidy(struct search_index *index, int64_t *work);
 
+/* The same for building and repairing the graphs of its HNSW fields. */
+bool search_index_has_graph_work(const struct search_index *index, struct graph_policy policy);
+void search_index_build_graphs(struct search_index *index, struct graph_policy policy,
+                               int64_t *work);
+/* Borrowed; NULL if the field has another type. */
+struct vector_store *search_index_vectors(const struct search_index *index, size_t field);
+
 struct search_index_stats {
     uint64_t document_count, max_id, term_count, record_count;
     size_t bytes;        /* all of the index; cheap enough to ask after each eviction */
     size_t dead_bytes;   /* of those: what tidying will give back, and the copies of a merge */
     size_t vector_bytes; /* of those */
+    struct graph_totals graphs; /* their bytes are among those three too */
 };
 /* The documents in the slots whose bits are set. */
 uint64_t search_index_count_in_slots(const struct search_index *index, const uint8_t *slots);

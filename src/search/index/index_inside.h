@@ -37,6 +37,7 @@ struct search_index {
     struct field_index *fields; /* owned */
     size_t field_count;
     bool has_vectors;
+    size_t graph_field; /* whose graph has had the last turn */
 
     /* A record is an occurrence of a word, a tag or a number. */
     uint64_t record_count, term_count;

@@ -252,8 +252,18 @@ static enum iterator_answer ask_range(struct iterator_context *context,
 }
 
 static enum iterator_answer ask_vector_range(struct iterator_context *context,
-                                             struct search_iterator *range, uint64_t id)
+                                             struct search_iterator *range, uint64_t id,
+                                             uint64_t demand)
 {
+    const struct query_vector *vector = &range->node->vector;
+    struct vector_radius radius = { range->node->max, vector->epsilon,
+                                    MIN(vector->ef_runtime, SEARCH_GRAPH_WIDTH_MAX + 1) };
+    /* The plan's estimate is one more than the number of documents. */
+    double share = vector->policy == POLICY_SCAN ? 0 : (double)demand / (double)range->estimate;
+    if (!vector_scan_narrow(range->vectors, radius, share, context->work)) return ANSWER_OPEN;
+    range->next = vector_scan_seek(range->vectors, id);
+    if (range->next > id) return ANSWER_NO;
+
     double distance;
     range->next = id + 1;
     if (!vector_scan_distance(range->vectors, id, &distance, context->work)) return ANSWER_NO;
@@ -275,7 +285,7 @@ enum iterator_answer iterator_ask(struct iterator_context *context,
     case ITERATOR_NOT: return ask_not(context, iterator, id, demand);
     case ITERATOR_LIST: return ask_list(iterator, id);
     case ITERATOR_RANGE: return ask_range(context, iterator, id, demand);
-    case ITERATOR_VECTOR_RANGE: return ask_vector_range(context, iterator, id);
+    case ITERATOR_VECTOR_RANGE: return ask_vector_range(context, iterator, id, demand);
     }
     ensure_unreachable();
 }

@@ -1,6 +1,7 @@
 /* Driving the iterators, or the scan of all vectors, and passing on what the snapshot sees. */
 #include "search/index/matches.h"
 
+#include "base/ensure.h"
 #include "base/memory.h"
 #include <math.h>
 #include <stdio.h>
@@ -44,6 +45,7 @@ void matches_init(struct search_matches *matches, struct search_index *index,
     matches->index = index;
     matches->request = request;
     matches->scope = *scope;
+    matches->wanted_count = request->k;
     doc_table_begin_snapshot(&index->docs, &matches->snapshot);
     index->last_scan_ms = MAX(index->last_scan_ms, scope->wall_ms);
     /* A scan of vectors is a snapshot too, so all of them begin now. */
@@ -59,6 +61,7 @@ void matches_init(struct search_matches *matches, struct search_index *index,
 void matches_fini(struct search_matches *matches)
 {
     plan_fini(&matches->plan);
+    nearest_fini(&matches->nearest);
     for (size_t i = 0; i < matches->vector_scan_count; i++)
         vector_scan_destroy(matches->vector_scans[i]);
     memory_free(matches->vector_scans);
@@ -69,6 +72,9 @@ void matches_fini(struct search_matches *matches)
 void matches_rewind(struct search_matches *matches)
 {
     plan_fini(&matches->plan);
+    nearest_fini(&matches->nearest);
+    matches->has_tried_graph = matches->is_partial = false;
+    matches->nearest_at = 0;
     if (matches->knn != NULL) vector_scan_rewind(matches->knn);
     begin(matches);
 }
@@ -76,8 +82,34 @@ void matches_rewind(struct search_matches *matches)
 /* Without a filter, KNN reads the vectors in the order in which they are stored. */
 static bool reads_all_vectors(const struct search_matches *matches)
 {
-    const struct search_plan *plan = &matches->plan;
-    return matches->knn != NULL && plan->root->kind == ITERATOR_ALL && plan->filter == NULL;
+    return matches->knn != NULL && plan_matches_all(&matches->plan);
+}
+
+/* False: the graph needs another step. Afterwards only what is not in the graph is left to scan. */
+static bool try_graph(struct search_matches *matches, int64_t *work)
+{
+    struct nearest_query query = { &matches->plan, matches->knn, &matches->scope,
+                                   matches->wanted_count };
+    enum nearest_state state = nearest_step(&matches->nearest, &query, work);
+    if (state == NEAREST_REPLAN) {
+        plan_fini(&matches->plan);
+        begin(matches);
+    } else if (state == NEAREST_FOUND) {
+        matches->is_partial = true;
+        matches->id = vector_scan_linked_id(matches->knn) + 1;
+        vector_scan_skip_linked(matches->knn);
+    }
+    matches->has_tried_graph = state == NEAREST_FOUND || state == NEAREST_GIVEN_UP;
+    return matches->has_tried_graph;
+}
+
+static struct search_match next_nearest(struct search_matches *matches)
+{
+    struct vector_hit hit = matches->nearest.hits[matches->nearest_at++];
+    /* The snapshot sees the document, and so keeps it. */
+    void *const *cell = id_trie_find(&matches->index->docs.ids, hit.id);
+    ensure(cell != NULL);
+    return (struct search_match){ .doc = *cell, .distance = hit.distance };
 }
 
 static size_t fetch_by_vectors(struct search_matches *matches, int64_t *work)
@@ -167,6 +199,12 @@ enum match_result matches_next(struct search_matches *matches, struct search_mat
         }
     }
     matches->plan.context.work = work;
+    if (matches->knn != NULL && !matches->has_tried_graph && !try_graph(matches, work))
+        return MATCH_PAUSED;
+    if (matches->nearest_at < matches->nearest.hit_count) {
+        *match = next_nearest(matches);
+        return MATCH_FOUND;
+    }
     do {
         if (matches->batch_at < matches->batch_count) {
             if (check_next(matches, match, work) == ANSWER_YES) return MATCH_FOUND;

@@ -2,8 +2,7 @@
 #ifndef EIR_SEARCH_INDEX_MATCHES_H
 #define EIR_SEARCH_INDEX_MATCHES_H
 
-#include "search/index/plan.h"
-#include "search/index/scan.h"
+#include "search/index/nearest.h"
 
 /* Documents are fetched in batches, so that their cache misses overlap. */
 #define MATCH_BATCH_MAX 32
@@ -17,6 +16,10 @@ struct search_matches {
     struct search_plan plan;
     /* With KNN, the caller may lower this, and then need not get what is farther away. */
     double distance_max;
+    /* With KNN, only so many of the nearest need come: k, unless the caller raises it before a
+     * rewind. If a graph has been used, `is_partial` says so, and others may be missing. */
+    size_t wanted_count;
+    bool is_partial;
 
     /* The rest is private. */
     struct search_index *index;
@@ -27,7 +30,10 @@ struct search_matches {
     struct vector_scan **vector_scans;
     size_t vector_scan_count;
     struct vector_scan *knn; /* owned, or NULL */
-    uint64_t id;             /* the next to ask for */
+    struct nearest nearest;
+    bool has_tried_graph;
+    size_t nearest_at; /* the next of its hits */
+    uint64_t id;       /* the next to ask for */
     size_t batch_at, batch_count;
     struct vector_hit batch[MATCH_BATCH_MAX];
     const struct search_doc *batch_docs[MATCH_BATCH_MAX];
@@ -47,12 +53,5 @@ enum match_result matches_next(struct search_matches *matches, struct search_mat
 /* One of the request's `distances` for a match, or NaN if it lacks that. */
 double matches_distance(struct search_matches *matches, const struct search_doc *doc, size_t index,
                         int64_t *work);
-
-/* Whether the document has not expired, and is in a slot that counts. */
-static inline bool scope_has(const struct search_scope *scope, const struct search_doc *doc)
-{
-    return doc->expiry_ms >= scope->wall_ms &&
-           (scope->slots == NULL || scope->slots[doc->slot / 8] >> doc->slot % 8 & 1);
-}
 
 #endif

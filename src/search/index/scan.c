@@ -230,12 +230,14 @@ static void repeat_with_more_spares(struct search_scan *scan)
     scan->page.count_max = scan->page_size;
     scan->phase = SCAN_MATCHING;
     clear_rows(scan);
+    scan->matches.wanted_count = scan->request->k + scan->spare_count;
     matches_rewind(&scan->matches);
 }
 
 static bool has_unranked(const struct search_scan *scan)
 {
-    return scan->match_count > scan->ranked.count && !search_scan_ranks_twice(scan->request);
+    bool has_more = scan->match_count > scan->ranked.count || scan->matches.is_partial;
+    return has_more && !search_scan_ranks_twice(scan->request);
 }
 
 static bool fill_page(struct search_scan *scan, int64_t *work)

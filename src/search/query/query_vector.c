@@ -109,16 +109,22 @@ static void name_distance_by_default(struct query_parser *parser, struct query_v
 
 /* ---- Attributes ---- */
 
-/* These options tune an approximate search, so the exact scan only checks them. */
-static bool check_tuning(struct query_parser *parser, struct bytes name, struct value value)
+/* BATCH_SIZE and SHARD_K_RATIO tune what other servers do, and are only checked. */
+static bool set_tuning(struct query_parser *parser, struct query_vector *vector, struct bytes name,
+                       struct value value)
 {
-    if (bytes_is_word(name, "EF_RUNTIME") || bytes_is_word(name, "BATCH_SIZE")) {
-        count_of(parser, value);
-    } else if (bytes_is_word(name, "EPSILON") || bytes_is_word(name, "SHARD_K_RATIO")) {
-        amount_of(parser, value);
+    if (bytes_is_word(name, "EF_RUNTIME")) {
+        vector->ef_runtime = count_of(parser, value);
+    } else if (bytes_is_word(name, "EPSILON")) {
+        vector->epsilon = amount_of(parser, value);
     } else if (bytes_is_word(name, "HYBRID_POLICY")) {
-        if (!bytes_is_word(value.text, "BATCHES") && !bytes_is_word(value.text, "ADHOC_BF"))
+        vector->policy = bytes_is_word(value.text, "BATCHES") ? POLICY_GRAPH : POLICY_SCAN;
+        if (vector->policy == POLICY_SCAN && !bytes_is_word(value.text, "ADHOC_BF"))
             fail_value(parser, value, "BATCHES or ADHOC_BF");
+    } else if (bytes_is_word(name, "BATCH_SIZE")) {
+        count_of(parser, value);
+    } else if (bytes_is_word(name, "SHARD_K_RATIO")) {
+        amount_of(parser, value);
     } else {
         return false;
     }
@@ -141,7 +147,7 @@ static bool set_attribute(struct query_parser *parser, struct query_vector *vect
     } else if (vector != NULL && bytes_is_word(name, "YIELD_DISTANCE_AS")) {
         name_distance_as(parser, vector, value);
     } else {
-        return vector != NULL && check_tuning(parser, name, value);
+        return vector != NULL && set_tuning(parser, vector, name, value);
     }
     return true;
 }
@@ -187,6 +193,8 @@ static bool read_vector(struct query_parser *parser, const struct search_field *
     if (parser->has_failed) return false;
     vector->field = (uint32_t)(field - parser->definition->fields);
     vector->bytes = parser_keep(parser, bytes);
+    vector->ef_runtime = field->vector.ef_runtime;
+    vector->epsilon = field->vector.epsilon;
     return true;
 }
 
@@ -213,7 +221,7 @@ static bool read_knn_options(struct query_parser *parser, struct query_vector *v
         if (!read_value(parser, &value)) return false;
         if (bytes_is_word(name, "AS"))
             name_distance_as(parser, vector, value);
-        else if (!check_tuning(parser, name, value))
+        else if (!set_tuning(parser, vector, name, value))
             parser_fail(parser, offset, "Invalid option of KNN `%s`", search_shown(name).text);
     }
     return parser_expect(parser, "]");

@@ -25,12 +25,19 @@ struct text_fields {
     uint64_t bits[SEARCH_TEXT_FIELDS_MAX / 64];
 };
 
+/* HYBRID_POLICY: whether KNN uses a graph. */
+enum vector_policy { POLICY_BY_COST, POLICY_GRAPH, POLICY_SCAN };
+
 /* A vector of a query, which has the type and size of its field. */
 struct query_vector {
     uint32_t field;
     struct bytes bytes;
     /* Rows have the distance under this name; empty: they lack it. */
     struct bytes distance_name;
+    /* These tune the search of a graph, and are the field's unless the query has others. */
+    uint64_t ef_runtime;
+    double epsilon;
+    enum vector_policy policy;
 };
 
 struct query_node {

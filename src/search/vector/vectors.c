@@ -128,6 +128,7 @@ void vector_store_splice(struct vector_store *store, size_t first, size_t count,
 struct vector_store *vector_store_create(const struct vector_options *options)
 {
     struct vector_store *store = memory_alloc_zero(sizeof(*store));
+    store->options = *options;
     store->space = vector_space_of(options->type, options->metric, options->dimension);
     ensure(store->space.size <= SEGMENT_SIZE_MAX);
     store->segment_capacity =
@@ -146,6 +147,7 @@ void vector_store_destroy(struct vector_store *store)
     if (store->merge.target != NULL) vector_segment_destroy(store, store->merge.target);
     ensure(store->segment_bytes == 0);
     ensure(store->dead_count == 0);
+    graph_destroy(store->graph.graph);
     table_destroy(store->aliases, alias_release, NULL);
     memory_free(store->shelves);
     memory_free(store);
@@ -195,16 +197,24 @@ struct vector_place vector_store_seek(const struct vector_store *store, uint64_t
     return (struct vector_place){ .segment = at, .row = row };
 }
 
+struct vector_row *vector_store_find_first(const struct vector_store *store, uint64_t first_id,
+                                           struct vector_segment **segment)
+{
+    struct vector_place place = vector_store_seek(store, first_id);
+    if (place.segment == store->segment_count) return NULL;
+    *segment = store->shelves[place.segment].segment;
+    struct vector_row *row = &(*segment)->rows[place.row];
+    return row->first_id == first_id ? row : NULL;
+}
+
 struct vector_row *vector_store_find(const struct vector_store *store, uint64_t id,
                                      struct vector_segment **segment)
 {
     const struct table_cell *cell = alias_find(store, id);
     const struct alias *alias = cell == NULL ? NULL : table_cell_entry(cell);
-    struct vector_place place = vector_store_seek(store, alias == NULL ? id : alias->first_id);
-    if (place.segment == store->segment_count) return NULL;
-    *segment = store->shelves[place.segment].segment;
-    struct vector_row *row = &(*segment)->rows[place.row];
-    return row->id == id ? row : NULL;
+    struct vector_row *row =
+        vector_store_find_first(store, alias == NULL ? id : alias->first_id, segment);
+    return row != NULL && row->id == id ? row : NULL;
 }
 
 static struct vector_row *find_alive(const struct vector_store *store, uint64_t id,
@@ -251,6 +261,11 @@ void vector_store_review(struct vector_store *store, struct vector_segment *segm
 static void kill_row(struct vector_store *store, struct vector_segment *segment,
                      struct vector_row *row)
 {
+    struct vector_name next = store->graph.next;
+    if (row->first_id >= next.first_id)
+        store->graph.unlinked_count -=
+            row->count - (row->first_id == next.first_id ? next.ordinal : 0);
+    store->live_count -= row->count;
     row->death = ++store->clock;
     segment->dead_count += row->count;
     store->dead_count += row->count;
@@ -298,6 +313,8 @@ static void append(struct vector_store *store, uint64_t id, const struct search_
         memcpy(elements, values[i].text.data, store->space.size);
         segment->squares[segment->vector_count++] = vector_square(&store->space, elements);
     }
+    store->live_count += count;
+    store->graph.unlinked_count += count;
     if (segment->row_count == 1) vector_store_splice(store, store->segment_count, 0, segment);
 }
 

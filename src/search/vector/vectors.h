@@ -33,6 +33,32 @@ void vector_store_tidy(struct vector_store *store, int64_t *work);
 size_t vector_store_bytes(const struct vector_store *store);
 size_t vector_store_dead_bytes(const struct vector_store *store);
 
+/* ---- The graph of an HNSW field (graph.h) ---- */
+
+struct vector_graph;
+
+struct graph_policy {
+    size_t vectors_min; /* from so many on, a store has a graph */
+    bool may_grow;      /* false: graphs only give memory back */
+};
+bool vector_store_has_graph_work(const struct vector_store *store, struct graph_policy policy);
+void vector_store_build(struct vector_store *store, struct graph_policy policy, int64_t *work);
+
+/* Borrowed until the next vector_store_build. NULL: the store has none that can be searched. */
+const struct vector_graph *vector_store_graph(const struct vector_store *store);
+/* Whether the store would adopt a graph that has been read from a file. */
+bool vector_store_wants_graph(const struct vector_store *store);
+void vector_store_set_graph(struct vector_store *store, struct vector_graph *graph);
+
+struct graph_totals {
+    uint64_t unlinked_count; /* the vectors of HNSW fields that every query has to scan */
+    uint64_t node_count, change_count, search_count;
+    size_t bytes, dead_bytes; /* these are not among those of vector_store_bytes */
+};
+void vector_store_graph_stats_add(const struct vector_store *store, struct graph_totals *totals);
+
+/* ---- Scans ---- */
+
 /* A scan measures the distances from one vector. It sees the documents that were alive when it was
  * created, under the ids that they had then, whatever is put, killed or tidied between its calls.
  * A distance is never NaN, but may be infinite. */
@@ -56,5 +82,42 @@ size_t vector_scan_next(struct vector_scan *scan, struct vector_hit *hits, size_
 bool vector_scan_is_done(const struct vector_scan *scan);
 /* Lets vector_scan_next begin again with the same documents. */
 void vector_scan_rewind(struct vector_scan *scan);
+
+/* ---- A scan's use of the graph ---- */
+
+/* A search that has found too little is repeated, so many times as wide. */
+#define VECTOR_WIDTH_FACTOR 4
+
+/* The vectors that were added under this id, or a lower one, are in the graph. */
+uint64_t vector_scan_linked_id(const struct vector_scan *scan);
+/* Lets vector_scan_next pass over those. */
+void vector_scan_skip_linked(struct vector_scan *scan);
+/* The share of the graph's nodes whose vectors are alive. */
+double vector_scan_live_share(const struct vector_scan *scan);
+bool vector_scan_can_search(const struct vector_scan *scan, size_t width);
+/* Whether that also costs less than measuring this share of the graph's vectors. */
+bool vector_scan_should_search(const struct vector_scan *scan, size_t width, double share);
+
+/* Begins a search, or goes on with it. True: it has at most `width` candidates, nearest first. It
+ * may have none, if the graph has changed too much meanwhile. */
+bool vector_scan_search(struct vector_scan *scan, size_t width, int64_t *work);
+void vector_scan_end_search(struct vector_scan *scan); /* at any time */
+size_t vector_scan_candidate_count(const struct vector_scan *scan);
+/* A candidate's distance is hardly ever less than this. */
+double vector_scan_candidate_min(const struct vector_scan *scan, size_t index);
+/* A document may be a candidate more than once. 0: the scan does not see this one. */
+uint64_t vector_scan_candidate_id(const struct vector_scan *scan, size_t index, int64_t *work);
+
+struct vector_radius {
+    double radius;
+    double epsilon; /* the search looks this share beyond the radius */
+    size_t width;   /* at least */
+};
+/* Lets the graph tell which documents can lie within a radius, if that costs less than measuring
+ * this share of them. False: call it again. */
+bool vector_scan_narrow(struct vector_scan *scan, struct vector_radius radius, double share,
+                        int64_t *work);
+/* Returns the first id from `id` on that vector_scan_narrow has not ruled out. */
+uint64_t vector_scan_seek(const struct vector_scan *scan, uint64_t id);
 
 #endif

@@ -1,4 +1,4 @@
-/* The layout of a vector store, for vectors.c, vectors_scan.c and vectors_tidy.c.
+/* The layout of a vector store, for the files named vectors*.c.
  *
  * As in Lucene, vectors are appended to an open segment. A closed segment keeps its vectors in
  * their places; only the ids and deaths of its rows change. Tidying replaces neighbouring segments
@@ -8,6 +8,7 @@
 #define EIR_SEARCH_VECTOR_VECTORS_INTERNAL_H
 
 #include "base/list.h"
+#include "search/vector/graph.h"
 #include "search/vector/vectors.h"
 
 #define VECTOR_ALIVE UINT64_MAX
@@ -48,7 +49,20 @@ struct vector_merge {
     size_t segment, row; /* the next row to copy */
 };
 
+struct store_graph {
+    struct vector_graph *graph; /* owned, or NULL */
+    bool is_clearing;           /* it has been given up */
+    size_t sample_count;        /* that the graph has seen */
+    struct vector_name next;    /* no vector before this one is left to be added */
+    uint64_t adding_id;         /* the first id of the vector that is being linked, or 0 */
+    size_t unlinked_count;      /* the live vectors from `next` on */
+    int64_t sweep_credit;       /* the work that linking has had more than sweeping */
+    uint64_t generation;        /* counts the graphs that were given up */
+    uint64_t earlier_change_count, search_count;
+};
+
 struct vector_store {
+    struct vector_options options;
     struct vector_space space;
     uint32_t segment_capacity;    /* the vectors of a full segment */
     struct vector_shelf *shelves; /* owned */
@@ -59,13 +73,22 @@ struct vector_store {
     struct list scans;  /* the open ones, oldest first */
     struct list untidy; /* segments, in the order of `untidy_since` */
     struct vector_merge merge;
-    size_t segment_bytes; /* with the target of the merge */
-    size_t dead_count;    /* of vectors */
+    size_t segment_bytes;          /* with the target of the merge */
+    size_t live_count, dead_count; /* of vectors */
+    struct store_graph graph;
 };
 
 /* A place is valid until the next merge ends. */
 struct vector_place {
     size_t segment, row;
+};
+
+/* The work of vector_scan_narrow. */
+struct scan_range {
+    size_t width;
+    uint64_t *ids; /* owned, and sorted in the end; NULL: the graph has ruled out none */
+    size_t count, hit_at;
+    bool is_decided;
 };
 
 struct vector_scan {
@@ -74,7 +97,18 @@ struct vector_scan {
     struct vector query;
     uint64_t last_id, clock; /* of the store, when the scan began */
     uint64_t cursor;         /* the rows with a lower first id are done */
+
+    uint64_t linked_id, generation; /* of the store's graph, when the scan began */
+    struct graph_search *search;    /* owned, while it runs */
+    struct graph_hit *hits;         /* owned: what it has found */
+    size_t hit_count;
+    struct scan_range range;
 };
+
+static inline bool vector_scan_sees(const struct vector_scan *scan, const struct vector_row *row)
+{
+    return row->id <= scan->last_id && row->death > scan->clock;
+}
 
 /* Returns the place of the first row whose first id is at least this. If there is none, the place's
  * segment is the number of segments. */
@@ -82,6 +116,9 @@ struct vector_place vector_store_seek(const struct vector_store *store, uint64_t
 /* Returns the row, alive or dead, that has this id now, and its segment. NULL: there is none. */
 struct vector_row *vector_store_find(const struct vector_store *store, uint64_t id,
                                      struct vector_segment **segment);
+/* The same for the row that was added under this id. */
+struct vector_row *vector_store_find_first(const struct vector_store *store, uint64_t first_id,
+                                           struct vector_segment **segment);
 /* Forgets the id of a row that goes, or that gets another id. */
 void vector_store_forget(struct vector_store *store, const struct vector_row *row);
 /* Queues a segment for tidying, if enough of it is dead. */
@@ -89,6 +126,9 @@ void vector_store_review(struct vector_store *store, struct vector_segment *segm
 /* Replaces `count` segments from `first` on by `segment`, or by none. It frees no segment. */
 void vector_store_splice(struct vector_store *store, size_t first, size_t count,
                          struct vector_segment *segment);
+
+/* See vector_scan_linked_id. */
+uint64_t vector_store_linked_id(const struct vector_store *store);
 
 struct vector_segment *vector_segment_create(struct vector_store *store, uint32_t capacity);
 void vector_segment_destroy(struct vector_store *store, struct vector_segment *segment);

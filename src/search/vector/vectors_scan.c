@@ -24,6 +24,8 @@ struct vector_scan *vector_scan_create(struct vector_store *store, struct bytes 
         .last_id = store->last_id,
         .clock = store->clock,
         .cursor = 1,
+        .linked_id = vector_store_linked_id(store),
+        .generation = store->graph.generation,
     };
     list_append(&store->scans, &scan->link);
     return scan;
@@ -32,13 +34,10 @@ struct vector_scan *vector_scan_create(struct vector_store *store, struct bytes 
 void vector_scan_destroy(struct vector_scan *scan)
 {
     if (scan == NULL) return;
+    vector_scan_end_search(scan);
+    memory_free(scan->range.ids);
     list_remove(&scan->link);
     memory_free(scan);
-}
-
-static bool sees(const struct vector_scan *scan, const struct vector_row *row)
-{
-    return row->id <= scan->last_id && row->death > scan->clock;
 }
 
 static double nearest(const struct vector_scan *scan, const struct vector_segment *segment,
@@ -59,7 +58,7 @@ bool vector_scan_distance(struct vector_scan *scan, uint64_t id, double *distanc
     *work -= 5;
     struct vector_segment *segment;
     const struct vector_row *row = vector_store_find(scan->store, id, &segment);
-    if (row == NULL || !sees(scan, row)) return false;
+    if (row == NULL || !vector_scan_sees(scan, row)) return false;
     *distance = nearest(scan, segment, row, work);
     return true;
 }
@@ -93,7 +92,7 @@ size_t vector_scan_next(struct vector_scan *scan, struct vector_hit *hits, size_
         const struct vector_segment *segment = store->shelves[place.segment].segment;
         const struct vector_row *row = &segment->rows[place.row];
         *work -= 1;
-        if (sees(scan, row)) {
+        if (vector_scan_sees(scan, row)) {
             prefetch_after(segment, row, store->space.size);
             hits[count++] = (struct vector_hit){ row->id, nearest(scan, segment, row, work) };
         }
@@ -107,5 +106,6 @@ size_t vector_scan_next(struct vector_scan *scan, struct vector_hit *hits, size_
 
 void vector_scan_rewind(struct vector_scan *scan)
 {
+    vector_scan_end_search(scan);
     scan->cursor = 1;
 }

@@ -1,0 +1,195 @@
+/* The rounds of a KNN query on a graph. Each searches, filters the candidates in the order of their
+ * ids, which iterators need, and measures them in the order of their estimates. */
+#include "search/index/nearest.h"
+
+#include "base/ensure.h"
+#include "base/memory.h"
+#include <math.h>
+#include <stdlib.h>
+
+/* The first round is so wide that too few matches are this many standard deviations away. */
+#define WIDTH_DEVIATIONS 3
+
+struct near_match {
+    uint64_t id;
+    size_t rank;
+};
+
+static void end_round(struct nearest *nearest)
+{
+    memory_free(nearest->hits);
+    memory_free(nearest->candidates);
+    memory_free(nearest->matches);
+    *nearest = (struct nearest){ .width = nearest->width, .share = nearest->share };
+}
+
+void nearest_fini(struct nearest *nearest)
+{
+    if (nearest->width == 0) return;
+    end_round(nearest);
+    nearest->width = 0;
+}
+
+/* ---- The width ---- */
+
+/* Of the nodes that the search finds, EF_RUNTIME are to be matches. */
+static void choose_first_width(struct nearest *nearest, const struct nearest_query *query)
+{
+    const struct search_plan *plan = query->plan;
+    const struct doc_table *docs = &plan->context.index->docs;
+    double doc_count = (double)MAX(table_count(docs->by_key) + docs->tombstone_count, (size_t)1);
+    nearest->share = plan_matches_all(plan) ? 1 : MIN((double)plan->root->estimate / doc_count, 1);
+    double share = MIN(nearest->share * vector_scan_live_share(query->vectors), 1);
+    double wanted = (double)query->wanted_count;
+    double count = MAX(wanted + WIDTH_DEVIATIONS * sqrt(wanted * (1 - share)),
+                       (double)plan->request->knn.ef_runtime);
+    bool is_too_wide = count > share * SEARCH_GRAPH_WIDTH_MAX;
+    nearest->width = is_too_wide ? SEARCH_GRAPH_WIDTH_MAX + 1 : (size_t)lround(count / share);
+}
+
+static bool is_worth_a_round(const struct nearest *nearest, const struct nearest_query *query)
+{
+    enum vector_policy policy = query->plan->request->knn.policy;
+    if (policy == POLICY_SCAN || query->wanted_count == 0) return false;
+    if (policy == POLICY_GRAPH) return vector_scan_can_search(query->vectors, nearest->width);
+    return vector_scan_should_search(query->vectors, nearest->width, nearest->share);
+}
+
+/* ---- The phases. Each returns true when it is done ---- */
+
+static int compare_candidates(const void *a, const void *b)
+{
+    const struct near_match *left = a, *right = b;
+    return (left->id > right->id) - (left->id < right->id);
+}
+
+/* A vector that has kept its place under a later id is left to the caller, whose iterators can only
+ * go forwards. */
+static bool name_candidates(struct nearest *nearest, const struct nearest_query *query,
+                            int64_t *work)
+{
+    size_t count = vector_scan_candidate_count(query->vectors);
+    if (plan_matches_all(query->plan) || count == 0) return true;
+    if (nearest->candidates == NULL) {
+        nearest->candidates = memory_alloc(count * sizeof(*nearest->candidates));
+        nearest->matches = memory_alloc_zero(count * sizeof(*nearest->matches));
+    }
+    while (nearest->at < count) {
+        size_t rank = nearest->at++;
+        uint64_t id = vector_scan_candidate_id(query->vectors, rank, work);
+        if (id != 0 && id <= vector_scan_linked_id(query->vectors))
+            nearest->candidates[nearest->candidate_count++] = (struct near_match){ id, rank };
+        if (*work <= 0) return false;
+    }
+    qsort(nearest->candidates, nearest->candidate_count, sizeof(*nearest->candidates),
+          compare_candidates);
+    *work -= 5 * (int64_t)nearest->candidate_count;
+    return true;
+}
+
+static enum iterator_answer ask_plan(struct nearest *nearest, struct search_plan *plan, uint64_t id)
+{
+    enum iterator_answer answer = ANSWER_YES;
+    if (!nearest->has_passed_root)
+        answer = iterator_ask(&plan->context, plan->root, id, nearest->candidate_count);
+    if (answer != ANSWER_YES || plan->filter == NULL) return answer;
+    answer = iterator_ask(&plan->context, plan->filter, id, 0);
+    nearest->has_passed_root = answer == ANSWER_OPEN;
+    return answer;
+}
+
+static bool filter_candidates(struct nearest *nearest, const struct nearest_query *query,
+                              int64_t *work)
+{
+    while (nearest->at < nearest->candidate_count) {
+        const struct near_match *candidate = &nearest->candidates[nearest->at];
+        if (nearest->at > 0 && candidate[-1].id == candidate->id) {
+            nearest->matches[candidate->rank] = nearest->matches[candidate[-1].rank];
+        } else {
+            enum iterator_answer answer = ask_plan(nearest, query->plan, candidate->id);
+            if (answer == ANSWER_OPEN) return false;
+            nearest->matches[candidate->rank] = answer == ANSWER_YES;
+        }
+        nearest->at++;
+        if (*work <= 0) return false;
+    }
+    return true;
+}
+
+/* A document with several vectors may come again, and has the same distance then. */
+static void keep_hit(struct nearest *nearest, struct vector_hit hit, size_t wanted_count)
+{
+    struct vector_hit *hits = nearest->hits;
+    size_t at = nearest->hit_count;
+    while (at > 0 && (hits[at - 1].distance > hit.distance ||
+                      (hits[at - 1].distance == hit.distance && hits[at - 1].id > hit.id)))
+        at--;
+    if (at > 0 && hits[at - 1].id == hit.id) return;
+    memmove(hits + at + 1, hits + at, (nearest->hit_count - at) * sizeof(*hits));
+    hits[at] = hit;
+    nearest->hit_count = MIN(nearest->hit_count + 1, wanted_count);
+}
+
+static void measure(struct nearest *nearest, const struct nearest_query *query, size_t rank,
+                    int64_t *work)
+{
+    const struct iterator_context *context = &query->plan->context;
+    struct vector_hit hit = { .id = vector_scan_candidate_id(query->vectors, rank, work) };
+    void *const *cell = hit.id == 0 ? NULL : id_trie_find(&context->index->docs.ids, hit.id);
+    if (cell == NULL) return;
+    __builtin_prefetch(*cell);
+    if (!vector_scan_distance(query->vectors, hit.id, &hit.distance, work)) return;
+    *work -= 15;
+    if (doc_table_sees(&context->index->docs, context->snapshot, *cell) &&
+        scope_has(query->scope, *cell))
+        keep_hit(nearest, hit, query->wanted_count);
+}
+
+static bool measure_candidates(struct nearest *nearest, const struct nearest_query *query,
+                               int64_t *work)
+{
+    size_t wanted_count = query->wanted_count;
+    if (nearest->hits == NULL)
+        nearest->hits = memory_alloc((wanted_count + 1) * sizeof(*nearest->hits));
+    while (nearest->at < vector_scan_candidate_count(query->vectors)) {
+        size_t rank = nearest->at++;
+        if (nearest->matches != NULL && !nearest->matches[rank]) continue;
+        if (nearest->hit_count == wanted_count && vector_scan_candidate_min(query->vectors, rank) >
+                                                      nearest->hits[wanted_count - 1].distance)
+            continue;
+        measure(nearest, query, rank, work);
+        if (*work <= 0) return false;
+    }
+    return true;
+}
+
+static bool run_phase(struct nearest *nearest, const struct nearest_query *query, int64_t *work)
+{
+    switch (nearest->phase) {
+    case NEAREST_SEARCHING: return vector_scan_search(query->vectors, nearest->width, work);
+    case NEAREST_NAMING: return name_candidates(nearest, query, work);
+    case NEAREST_FILTERING: return filter_candidates(nearest, query, work);
+    case NEAREST_MEASURING: return measure_candidates(nearest, query, work);
+    case NEAREST_NEW: break;
+    }
+    ensure_unreachable();
+}
+
+enum nearest_state nearest_step(struct nearest *nearest, const struct nearest_query *query,
+                                int64_t *work)
+{
+    if (nearest->phase == NEAREST_NEW) {
+        if (nearest->width == 0) choose_first_width(nearest, query);
+        if (!is_worth_a_round(nearest, query)) return NEAREST_GIVEN_UP;
+        nearest->phase = NEAREST_SEARCHING;
+    }
+    for (;; nearest->phase++, nearest->at = 0) {
+        if (!run_phase(nearest, query, work)) return NEAREST_MORE;
+        if (nearest->phase == NEAREST_MEASURING) break;
+    }
+    vector_scan_end_search(query->vectors);
+    if (nearest->hit_count == query->wanted_count) return NEAREST_FOUND;
+    end_round(nearest);
+    nearest->width *= VECTOR_WIDTH_FACTOR;
+    return NEAREST_REPLAN;
+}

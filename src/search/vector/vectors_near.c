@@ -1,0 +1,167 @@
+/* What a scan can ask of its store's graph: the candidates for the nearest documents, and for those
+ * within a radius. The scan measures each of them exactly, so a graph can only leave one out. */
+#include "search/vector/vectors_internal.h"
+
+#include "base/ensure.h"
+#include "base/memory.h"
+#include <stdlib.h>
+
+/* What it costs to come to a vector, in bytes read: in the order of the store, or by its id. */
+#define COST_IN_ORDER 192
+#define COST_BY_ID    1024
+/* The first search for a radius is at least this wide. */
+#define RANGE_WIDTH_MIN 32
+
+static const struct vector_graph *graph_of(const struct vector_scan *scan)
+{
+    const struct vector_store *store = scan->store;
+    /* A later graph has other vectors than `linked_id` says. */
+    bool is_same = scan->linked_id != 0 && scan->generation == store->graph.generation;
+    return is_same ? vector_store_graph(store) : NULL;
+}
+
+uint64_t vector_scan_linked_id(const struct vector_scan *scan)
+{
+    return scan->linked_id;
+}
+
+double vector_scan_live_share(const struct vector_scan *scan)
+{
+    const struct vector_graph *graph = graph_of(scan);
+    if (graph == NULL) return 0;
+    size_t live_count = scan->store->live_count - scan->store->graph.unlinked_count;
+    return (double)live_count / (double)MAX(graph_stats(graph).node_count, (size_t)1);
+}
+
+bool vector_scan_can_search(const struct vector_scan *scan, size_t width)
+{
+    return graph_of(scan) != NULL && width <= SEARCH_GRAPH_WIDTH_MAX;
+}
+
+bool vector_scan_should_search(const struct vector_scan *scan, size_t width, double share)
+{
+    if (!vector_scan_can_search(scan, width)) return false;
+    const struct vector_store *store = scan->store;
+    double count = share * (double)(store->live_count - store->graph.unlinked_count);
+    double each = (double)(store->space.size + (share >= 1 ? COST_IN_ORDER : COST_BY_ID));
+    return (double)graph_search_cost(graph_of(scan), width) < count * each;
+}
+
+/* ---- One search ---- */
+
+void vector_scan_end_search(struct vector_scan *scan)
+{
+    graph_search_destroy(scan->search);
+    memory_free(scan->hits);
+    scan->search = NULL;
+    scan->hits = NULL;
+    scan->hit_count = 0;
+}
+
+bool vector_scan_search(struct vector_scan *scan, size_t width, int64_t *work)
+{
+    const struct vector_graph *graph = graph_of(scan);
+    if (graph == NULL || scan->search == NULL) vector_scan_end_search(scan);
+    if (graph == NULL) return true;
+    if (scan->search == NULL) {
+        scan->store->graph.search_count++;
+        scan->search = graph_search_create(graph, scan->query, width, work);
+    }
+    if (!graph_search_step(scan->search, work)) return false;
+    scan->hits = memory_alloc(width * sizeof(*scan->hits));
+    scan->hit_count = graph_search_take(scan->search, scan->hits, work);
+    graph_search_destroy(scan->search);
+    scan->search = NULL;
+    return true;
+}
+
+size_t vector_scan_candidate_count(const struct vector_scan *scan)
+{
+    return scan->hit_count;
+}
+
+double vector_scan_candidate_min(const struct vector_scan *scan, size_t index)
+{
+    return scan->hits[index].distance_min;
+}
+
+uint64_t vector_scan_candidate_id(const struct vector_scan *scan, size_t index, int64_t *work)
+{
+    ensure(index < scan->hit_count);
+    *work -= 10;
+    uint64_t first_id = scan->hits[index].name.first_id;
+    if (first_id == 0 || first_id > scan->linked_id) return 0;
+    struct vector_segment *segment;
+    const struct vector_row *row = vector_store_find_first(scan->store, first_id, &segment);
+    return row != NULL && vector_scan_sees(scan, row) ? row->id : 0;
+}
+
+void vector_scan_skip_linked(struct vector_scan *scan)
+{
+    scan->cursor = scan->linked_id + 1;
+}
+
+/* ---- A radius ---- */
+
+static int compare_ids(const void *a, const void *b)
+{
+    uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
+    return (left > right) - (left < right);
+}
+
+/* A search is reliable only for the nearer half of what it finds. */
+static bool has_passed(const struct vector_scan *scan, double bound)
+{
+    size_t width = scan->range.width;
+    return scan->hit_count == width && scan->hits[width / 2].distance_min > bound;
+}
+
+static bool list_candidates(struct vector_scan *scan, double radius, int64_t *work)
+{
+    struct scan_range *range = &scan->range;
+    while (range->hit_at < scan->hit_count) {
+        size_t at = range->hit_at++;
+        if (scan->hits[at].distance_min > radius) continue;
+        uint64_t id = vector_scan_candidate_id(scan, at, work);
+        if (id != 0) range->ids[range->count++] = id;
+        if (*work <= 0) return false;
+    }
+    qsort(range->ids, range->count, sizeof(*range->ids), compare_ids);
+    *work -= 5 * (int64_t)range->count;
+    return true;
+}
+
+bool vector_scan_narrow(struct vector_scan *scan, struct vector_radius radius, double share,
+                        int64_t *work)
+{
+    struct scan_range *range = &scan->range;
+    if (range->is_decided) return true;
+    if (range->width == 0) range->width = MAX(radius.width, RANGE_WIDTH_MIN);
+    while (range->ids == NULL) {
+        if (scan->search == NULL && !vector_scan_should_search(scan, range->width, share)) break;
+        if (!vector_scan_search(scan, range->width, work)) return false;
+        if (has_passed(scan, radius.radius * (1 + radius.epsilon)))
+            range->ids = memory_alloc(range->width * sizeof(*range->ids));
+        else
+            range->width *= VECTOR_WIDTH_FACTOR;
+    }
+    if (range->ids != NULL && !list_candidates(scan, radius.radius, work)) return false;
+    vector_scan_end_search(scan);
+    range->is_decided = true;
+    return true;
+}
+
+uint64_t vector_scan_seek(const struct vector_scan *scan, uint64_t id)
+{
+    const struct scan_range *range = &scan->range;
+    if (range->ids == NULL || id > scan->linked_id) return id;
+    size_t low = 0, high = range->count;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (range->ids[middle] < id)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low < range->count ? MIN(range->ids[low], scan->linked_id + 1) : scan->linked_id + 1;
+}
