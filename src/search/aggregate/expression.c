@@ -20,7 +20,7 @@ enum operation_kind {
     OPERATION_TRUTH,
 };
 
-struct operation {
+struct expression_operation {
     enum operation_kind kind;
     uint32_t operand; /* a slot, a count of arguments, or where to jump */
     const struct datum_function *function;
@@ -55,14 +55,14 @@ struct expression_parser {
     size_t at, texts_size, depth;
 };
 
-static struct operation *operations_of(const struct expression *expression)
+static struct expression_operation *operations_of(const struct expression *expression)
 {
     return (void *)expression->operations.data;
 }
 
 static size_t operation_count(const struct expression *expression)
 {
-    return expression->operations.size / sizeof(struct operation);
+    return expression->operations.size / sizeof(struct expression_operation);
 }
 
 /* ---- Tokens ---- */
@@ -136,7 +136,7 @@ static struct bytes take_word(struct expression_parser *parser)
 
 /* ---- The grammar. A function that returns false has set the error ---- */
 
-static bool emit(struct expression_parser *parser, struct operation operation)
+static bool emit(struct expression_parser *parser, struct expression_operation operation)
 {
     if (++parser->scope->operation_count > SEARCH_OPERATIONS_MAX)
         return search_fail(parser->scope->error, "Expressions exceed %d operands and operators",
@@ -147,7 +147,8 @@ static bool emit(struct expression_parser *parser, struct operation operation)
 
 static bool emit_constant(struct expression_parser *parser, struct datum constant)
 {
-    return emit(parser, (struct operation){ .kind = OPERATION_CONSTANT, .constant = constant });
+    return emit(parser,
+                (struct expression_operation){ .kind = OPERATION_CONSTANT, .constant = constant });
 }
 
 static bool emit_call(struct expression_parser *parser, struct bytes name, uint32_t count)
@@ -159,7 +160,8 @@ static bool emit_call(struct expression_parser *parser, struct bytes name, uint3
     if (!datum_function_takes(function, count))
         return search_fail(parser->scope->error, "Invalid arguments for function '%s'",
                            search_shown(name).text);
-    return emit(parser, (struct operation){ OPERATION_CALL, count, .function = function });
+    return emit(parser,
+                (struct expression_operation){ OPERATION_CALL, count, .function = function });
 }
 
 static bool parse(struct expression_parser *parser, enum precedence loosest);
@@ -198,7 +200,7 @@ static bool parse_operand(struct expression_parser *parser)
     if (takes(parser, "+")) return parse(parser, OF_OPERAND) && emit_call(parser, BYTES("+"), 1);
     if (takes(parser, "@")) {
         struct bytes name = take_escaped(parser, 0);
-        struct operation operation = { .kind = OPERATION_SLOT };
+        struct expression_operation operation = { .kind = OPERATION_SLOT };
         if (name.size == 0) return fail_syntax(parser);
         return parser->scope->find_slot(parser->scope->context, name, &operation.operand) &&
                emit(parser, operation);
@@ -219,11 +221,12 @@ static bool parse_right_side(struct expression_parser *parser, const struct bina
     if (binary->precedence > OF_AND)
         return parse(parser, tighter) && emit_call(parser, bytes_text(binary->sign), 2);
     size_t place = operation_count(parser->expression);
-    struct operation jump = { .kind = binary->precedence == OF_OR ? OPERATION_OR : OPERATION_AND };
+    struct expression_operation jump = { .kind = binary->precedence == OF_OR ? OPERATION_OR
+                                                                             : OPERATION_AND };
     if (!emit(parser, jump) || !parse(parser, tighter)) return false;
     operations_of(parser->expression)[place].operand =
         (uint32_t)operation_count(parser->expression);
-    return emit(parser, (struct operation){ .kind = OPERATION_TRUTH });
+    return emit(parser, (struct expression_operation){ .kind = OPERATION_TRUTH });
 }
 
 static const struct binary_operator *peek_operator(struct expression_parser *parser)
@@ -280,11 +283,11 @@ void expression_destroy(struct expression *expression)
 struct datum expression_evaluate(struct expression *expression, const struct datum *values,
                                  struct workspace *space)
 {
-    const struct operation *operations = operations_of(expression);
+    const struct expression_operation *operations = operations_of(expression);
     struct datum *stack = expression->stack;
     size_t count = operation_count(expression), size = 0;
     for (size_t at = 0; at < count;) {
-        const struct operation *operation = &operations[at++];
+        const struct expression_operation *operation = &operations[at++];
         switch (operation->kind) {
         case OPERATION_CONSTANT: stack[size++] = operation->constant; break;
         case OPERATION_SLOT: stack[size++] = values[operation->operand]; break;
