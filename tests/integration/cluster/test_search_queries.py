@@ -5,13 +5,12 @@ import pathlib
 import random
 import signal
 import struct
-import time
 
 import eirtest
 import proxies
 import slot_moves
 from eirtest import wait_replicated, wait_until
-from formats.search_replies import Rules, as_map, plain, recorded
+from formats.search_replies import as_map, plain, replay_case
 
 DATA = pathlib.Path(eirtest.ROOT, "tests", "data", "search")
 SCHEMA = ("SCHEMA t TEXT SORTABLE g TAG n NUMERIC "
@@ -161,27 +160,22 @@ class Shared(eirtest.TestCase):
                                   Exception)
 
     def replay(self, name, count):
-        """A case that needs all keys on one node, as for RENAME, runs in a pinned database."""
+        """A case that needs all keys on one node, as for RENAME or for the statistics of scores,
+        runs in a pinned database."""
         head, *cases = map(json.loads, (DATA / name).read_text().splitlines())
         spread_count, admins = 0, [node.client() for node in self.nodes]
         for case in cases:
             steps = head["data"].get(case.get("data"), []) + [step[0] for step in case["steps"]]
-            is_pinned = any(words[0] in ONE_NODE or "LOCAL" in words for words in steps)
+            is_pinned = case["id"].startswith("score") or any(
+                words[0] in ONE_NODE or "LOCAL" in words for words in steps)
             spread_count += not is_pinned
             database = proxies.PINNED if is_pinned else 0
             for admin in admins:
                 admin.call("CONFIG", "SET", "search-default-dialect", int("dialect1" in case["id"]))
             with self.subTest(case["id"]), \
                     proxies.connect(self.nodes[0], database, protocol=case["resp"]) as client:
-                setup = head["setup"] + head["data"].get(case.get("data"), [])
-                client.pipeline([[word.encode("latin-1") for word in words] for words in setup])
-                for (request, reply), rules in zip(case["steps"], case["compare"], strict=True):
-                    if request[0] == "#sleep":  # keys or fields expire meanwhile
-                        time.sleep(int(request[1]) / 1000)
-                        continue
-                    found = client.ask(*(word.encode("latin-1") for word in request))
-                    self.assertEqual(*Rules(request, rules).comparable(recorded(reply), found),
-                                     request)
+                for wanted, found, request in replay_case(client, head, case):
+                    self.assertEqual(wanted, found, request)
         self.assertGreaterEqual(spread_count, count)
 
     @eirtest.long

@@ -4,14 +4,13 @@ tests/unit/node/search/test_slices.c has the queries that wait."""
 import json
 import pathlib
 import signal
-import time
 
 import eirtest
 import one_shard
 import proxies
 import voters
 from eirtest import wait_until
-from formats.search_replies import Rules, as_map, plain, recorded
+from formats.search_replies import as_map, plain, replay_case
 from resp_client import Client
 
 DATA = pathlib.Path(eirtest.ROOT, "tests", "data", "search")
@@ -35,15 +34,8 @@ class Recorded(eirtest.TestCase):
                 # These queries name no dialect, and mean something else by Eir's default.
                 dialect = int("dialect1" in case["id"])
                 client.call("CONFIG", "SET", "search-default-dialect", dialect)
-                setup = head["setup"] + head["data"].get(case.get("data"), [])
-                client.pipeline([[word.encode("latin-1") for word in words] for words in setup])
-                for (request, reply), rules in zip(case["steps"], case["compare"], strict=True):
-                    if request[0] == "#sleep":  # keys or fields expire meanwhile
-                        time.sleep(int(request[1]) / 1000)
-                        continue
-                    found = client.ask(*(word.encode("latin-1") for word in request))
-                    self.assertEqual(*Rules(request, rules).comparable(recorded(reply), found),
-                                     request)
+                for wanted, found, request in replay_case(client, head, case):
+                    self.assertEqual(wanted, found, request)
 
     def test_recorded_replies_of_redisearch(self):
         self.replay("redisearch.jsonl", 700)

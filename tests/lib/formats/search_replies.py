@@ -3,7 +3,10 @@
 A recorded step has rules, which say what may differ:
 
     unordered         the order of rows, or of a list's elements
-    ties:NAME         the order of rows that have the same value in that field
+    ties:NAME         the order of rows that have the same value in that field; #score is the score
+    no-total          the number before the rows of an aggregation
+    sets              the order of a list inside a row
+    cursor            the cursor after the rows, but not whether it is 0
     count             the rows, but not their number
     pairs             the order of a row's fields
     floats[:E]        numbers, by E
@@ -16,8 +19,11 @@ A recorded step has rules, which say what may differ:
 """
 import json
 import math
+import time
 
 from resp_client import Client, ReplyError
+
+AGGREGATIONS = ("FT.AGGREGATE", "FT.CURSOR")
 
 
 class Recording(Client):
@@ -85,27 +91,44 @@ class Rules:
         except (KeyError, TypeError, ValueError):
             return False
 
+    def flat_rows(self, items):
+        names = [] if self.words[0] in AGGREGATIONS else [b"id"]
+        names += [name for word, name in (("WITHSCORES", b"score"), ("WITHSORTKEYS", b"sortkey"))
+                  if word in self.words[3:]]
+        while items:
+            row = {name: items.pop(0) for name in names}
+            if not names or items and isinstance(items[0], list):
+                fields = items.pop(0)
+                row[b"extra_attributes"] = [fields[at:at + 2] for at in range(0, len(fields), 2)]
+            yield row
+
+    def row(self, row):
+        fields = row.get(b"extra_attributes")
+        if fields is None:
+            return row
+        is_map = isinstance(fields, dict)
+        pairs = [[name, sorted(value) if "sets" in self.rules and isinstance(value, list) else value]
+                 for name, value in (fields.items() if is_map else fields)]
+        is_unordered = is_map or "pairs" in self.rules
+        return {**row, b"extra_attributes": sorted(pairs) if is_unordered else pairs}
+
     def result(self, reply):
-        """Brings the reply of FT.SEARCH into one form for both protocols."""
-        if isinstance(reply, dict):
-            result = dict(reply)
-        else:
-            result, items = {b"total_results": reply[0], b"results": []}, reply[1:]
-            while items:
-                row = {b"id": items.pop(0)}
-                if "WITHSORTKEYS" in self.words[3:]:
-                    row[b"sortkey"] = items.pop(0)
-                if items and isinstance(items[0], list):
-                    fields = items.pop(0)
-                    pairs = [fields[at:at + 2] for at in range(0, len(fields), 2)]
-                    row[b"extra_attributes"] = sorted(pairs) if "pairs" in self.rules else pairs
-                result[b"results"].append(row)
-        rows = result[b"results"]
+        """Brings the reply of FT.SEARCH or FT.AGGREGATE into one form for both protocols."""
+        cursor = None
+        if "cursor" in self.rules:
+            reply, cursor = reply
+        if not isinstance(reply, dict):
+            reply = {b"total_results": reply[0], b"results": self.flat_rows(reply[1:])}
+        rows = list(map(self.row, reply[b"results"]))
+        result = {**reply, b"results": rows, "has_cursor": bool(cursor)}
+        if "no-total" in self.rules:
+            result[b"total_results"] = type(result[b"total_results"])
         if "ties" in self.rules:
             name = self.rules["ties"].encode()
-            result["order"] = [dict(row.get(b"extra_attributes", {})).get(name) for row in rows]
+            result["order"] = [row[b"score"] if name == b"#score" else
+                               dict(row.get(b"extra_attributes", {})).get(name) for row in rows]
         if {"unordered", "ties"} & self.rules.keys():
-            result[b"results"] = sorted(rows, key=lambda row: row[b"id"])
+            rows.sort(key=lambda row: row.get(b"id") or repr(row[b"extra_attributes"]).encode())
         if "count" in self.rules:
             result[b"results"] = len(rows)
         return result
@@ -142,8 +165,24 @@ class Rules:
                 wanted, found = self.info(wanted, found)
             elif "each" in self.rules:
                 wanted, found = self.inside(wanted), self.inside(found)
-            elif self.words[0] == "FT.SEARCH":
+            elif self.words[0] in ("FT.SEARCH", *AGGREGATIONS):
                 wanted, found = self.result(wanted), self.result(found)
             elif "unordered" in self.rules:
                 wanted, found = sorted(wanted), sorted(found)
         return wanted, self.tolerate(wanted, found)
+
+
+def replay_case(client, head, case):
+    """Yields, for each step of a recorded case, two values that must be equal, and the request."""
+    setup = head["setup"] + head["data"].get(case.get("data"), [])
+    client.pipeline([[word.encode("latin-1") for word in words] for words in setup])
+    cursor = 0
+    for (request, reply), rules in zip(case["steps"], case["compare"], strict=True):
+        if request[0] == "#sleep":  # keys, fields or cursors expire meanwhile
+            time.sleep(int(request[1]) / 1000)
+            continue
+        found = client.ask(*(cursor if word == "#cursor" else word.encode("latin-1")
+                             for word in request))
+        if "cursor" in rules.split() and isinstance(found, list):
+            cursor = found[1] or cursor
+        yield *Rules(request, rules).comparable(recorded(reply), found), request
