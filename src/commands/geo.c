@@ -23,15 +23,8 @@ bool geo_point_parse(struct call *call, uint32_t index, struct geo_point *point)
 
 bool geo_unit_parse(struct call *call, uint32_t index, double *metres)
 {
-    static const struct {
-        const char *name;
-        double metres;
-    } units[] = { { "m", 1 }, { "km", 1000 }, { "ft", 0.3048 }, { "mi", 1609.34 } };
-    for (size_t i = 0; i < COUNT_OF(units); i++) {
-        if (!call_arg_is(call, index, units[i].name)) continue;
-        *metres = units[i].metres;
-        return true;
-    }
+    *metres = geo_unit_meters(call_arg(call, index));
+    if (*metres > 0) return true;
     reply_error(call, "ERR unsupported unit provided. please use M, KM, FT, MI");
     return false;
 }

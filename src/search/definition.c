@@ -30,6 +30,7 @@ static void definition_fini(struct search_definition *definition)
 {
     for (size_t i = 0; i < definition->field_count; i++) path_destroy(definition->fields[i].path);
     path_destroy(definition->score_path);
+    path_destroy(definition->language_path);
     words_language_destroy(definition->language);
     memory_free(definition->fields);
     memory_free(definition->by_name);
@@ -91,6 +92,7 @@ static struct search_definition *create_from(const struct search_definition *dra
         return NULL;
     }
     definition->score_path = option_path_create(definition, definition->score_field);
+    definition->language_path = option_path_create(definition, definition->language_field);
     definition->language = words_language_create(&definition->words);
     return definition;
 }

@@ -10,7 +10,13 @@
 
 struct json_path;
 
-enum search_field_type { FIELD_TEXT, FIELD_TAG, FIELD_NUMERIC, FIELD_VECTOR };
+enum search_field_type { FIELD_TEXT, FIELD_TAG, FIELD_NUMERIC, FIELD_VECTOR, FIELD_GEO };
+
+/* Whether the index keeps the values of such a field as numbers. */
+static inline bool search_type_has_numbers(enum search_field_type type)
+{
+    return type == FIELD_NUMERIC || type == FIELD_GEO;
+}
 
 enum search_field_flag {
     FIELD_SORTABLE = 1 << 0,
@@ -69,6 +75,8 @@ struct search_definition {
     double score;                     /* of a document that has none of its own */
     struct bytes score_field;         /* empty: none */
     struct json_path *score_path;     /* owned; NULL unless that is a path, in an index on JSON */
+    struct bytes language_field;      /* these two are like those of the score */
+    struct json_path *language_path;
 
     /* These are private. */
     uint16_t *by_name; /* the indexes of the fields, in the order of their names */

@@ -5,6 +5,7 @@
 #include "base/ensure.h"
 #include "base/number.h"
 #include "search/arguments.h"
+#include "search/points.h"
 #include "types/hash.h"
 #include "types/json/select.h"
 #include <float.h>
@@ -289,7 +290,38 @@ static void read_score(struct key_reading *reading, const struct search_definiti
     reading->document->score = (float)score + 0.0f;
 }
 
+/* An unknown language does not keep its key out either. */
+static void read_language(struct key_reading *reading, const struct search_definition *definition,
+                          const struct entry *entry)
+{
+    struct search_field field = { .identifier = definition->language_field,
+                                  .path = definition->language_path };
+    struct hash_item item;
+    if (!find_option_value(reading, entry, &field, &item)) return;
+    struct bytes name = item.value;
+    if (definition->is_json && name.data[0] == '"') name = bytes_of(name.data + 1, name.size - 2);
+    reading->document->language = words_find_language(name);
+    reading->document->work += 4 * WORK_PER_VALUE;
+}
+
 /* --- keys --- */
+
+/* This comes last, since only then do all texts have their addresses. */
+static bool read_points(struct key_reading *reading, const struct search_definition *definition)
+{
+    struct search_document *document = reading->document;
+    for (size_t i = 0; i < document->value_count; i++) {
+        struct search_value *value = &document->values[i];
+        reading->field = &definition->fields[value->field];
+        if (reading->field->type != FIELD_GEO) continue;
+        struct geo_point point;
+        document->work += 4 * WORK_PER_VALUE + (int64_t)(value->text.size / BYTES_PER_WORK);
+        if (!search_point_parse(value->text, &point))
+            return refuse(reading, "is no longitude and latitude on the map");
+        value->number = search_point_number(point);
+    }
+    return true;
+}
 
 static void begin(struct search_document *document, const struct entry *entry)
 {
@@ -298,6 +330,7 @@ static void begin(struct search_document *document, const struct entry *entry)
     document->values = NULL;
     document->value_count = 0;
     document->has_score = false;
+    document->language = NULL;
     document->expiry_ms = entry_expiry_ms(entry);
     document->due_ms = TIME_NEVER;
     document->work = 1;
@@ -325,7 +358,9 @@ static enum document_result read_fields(struct key_reading *reading,
         return DOCUMENT_BAD;
     }
     finish(reading->document);
-    return DOCUMENT_READ;
+    if (read_points(reading, definition)) return DOCUMENT_READ;
+    reading->document->value_count = 0;
+    return DOCUMENT_BAD;
 }
 
 enum document_result search_document_read(struct search_document *document,
@@ -337,6 +372,8 @@ enum document_result search_document_read(struct search_document *document,
     enum document_result result = read_fields(&reading, definition, entry, definition->field_count);
     if (result == DOCUMENT_READ && definition->score_field.size > 0)
         read_score(&reading, definition, entry);
+    if (result == DOCUMENT_READ && definition->language_field.size > 0)
+        read_language(&reading, definition, entry);
     return result;
 }
 

@@ -7,8 +7,8 @@
 
 struct search_value {
     uint32_t field;
-    double number;     /* of a NUMERIC field */
-    struct bytes text; /* TEXT and TAG: not yet cut or normalized. VECTOR: the elements */
+    double number;     /* of a NUMERIC field, or of a GEO field (points.h) */
+    struct bytes text; /* TEXT, TAG and GEO: not yet cut or normalized. VECTOR: the elements */
 };
 
 /* All zero is empty. One struct serves many keys in turn, and keeps its memory. */
@@ -23,6 +23,7 @@ struct search_document {
     time_ms due_ms;
     bool has_score; /* SCORE_FIELD has a number that is not negative */
     float score;
+    const char *language;      /* that LANGUAGE_FIELD names, from words_find_language; or NULL */
     int64_t work;              /* what reading has cost (limits.h), whatever its result */
     struct buffer room, texts; /* private */
 };

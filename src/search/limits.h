@@ -39,8 +39,14 @@
 #define SEARCH_KEYS_MAX       100000
 #define SEARCH_RETURNED_MAX   4096
 #define SEARCH_LIST_BYTES_MAX (16 * MIB)
-/* The words or tags that all affixes of one query may stand for. */
+/* The words or tags that all affixes, patterns, fuzzy terms and stems of one query may stand for.
+ * A word counts once more for each slop or order that applies to it. */
 #define SEARCH_EXPANSIONS_MAX 100000
+/* The edits of a fuzzy term, and the bytes of a pattern. Both multiply the cost of each word. */
+#define SEARCH_EDITS_MAX        3
+#define SEARCH_PATTERN_SIZE_MAX 256
+/* The bytes of HIGHLIGHT's tags and of SUMMARIZE's separator, which a reply repeats. */
+#define SEARCH_MARK_SIZE_MAX KIB
 /* LIMIT's offset plus its count, KNN's k, and the tags of FT.TAGVALS. */
 #define SEARCH_ROWS_MAX 1000000
 /* The bytes of one reply to FT.SEARCH. */

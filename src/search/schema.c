@@ -15,7 +15,7 @@
 #define DEFAULT_EF_RUNTIME      10
 #define DEFAULT_EPSILON         0.01
 
-static const char *const type_names[] = { "TEXT", "TAG", "NUMERIC", "VECTOR", NULL };
+static const char *const type_names[] = { "TEXT", "TAG", "NUMERIC", "VECTOR", "GEO", NULL };
 static const char *const element_names[] = { "FLOAT32", "FLOAT64", "BFLOAT16", "FLOAT16", NULL };
 static const char *const metric_names[] = { "L2", "IP", "COSINE", NULL };
 /* In the order of the bits of enum search_index_flag. */
@@ -23,9 +23,9 @@ static const char *const index_flag_names[] = { "NOOFFSETS", "NOHL",          "N
                                                 "NOFREQS",   "MAXTEXTFIELDS", NULL };
 
 /* Each of these would change results. */
-static const char *const refused_options[] = { "FILTER",        "TEMPORARY", "LANGUAGE_FIELD",
-                                               "PAYLOAD_FIELD", "INDEXALL",  NULL };
-static const char *const refused_types[] = { "GEO", "GEOSHAPE", NULL };
+static const char *const refused_options[] = { "FILTER", "TEMPORARY", "PAYLOAD_FIELD", "INDEXALL",
+                                               NULL };
+static const char *const refused_types[] = { "GEOSHAPE", NULL };
 
 #define TYPE_BIT(type) (1u << (type))
 #define TEXT_OR_TAG    (TYPE_BIT(FIELD_TEXT) | TYPE_BIT(FIELD_TAG))
@@ -408,6 +408,8 @@ static bool read_option(struct search_definition *definition, struct arguments *
         if (definition->score > 1) return arguments_fail(arguments, "Invalid score: above 1");
     } else if (arguments_accept(arguments, "SCORE_FIELD")) {
         return arguments_text(arguments, "SCORE_FIELD", &definition->score_field);
+    } else if (arguments_accept(arguments, "LANGUAGE_FIELD")) {
+        return arguments_text(arguments, "LANGUAGE_FIELD", &definition->language_field);
     } else if (arguments_accept(arguments, "PREFIX")) {
         return read_prefixes(definition, arguments);
     } else {
@@ -419,7 +421,7 @@ static bool read_option(struct search_definition *definition, struct arguments *
 bool schema_read(struct search_definition *definition, struct arguments *arguments)
 {
     definition->score = 1;
-    definition->score_field = BYTES_EMPTY;
+    definition->score_field = definition->language_field = BYTES_EMPTY;
     definition->words.name = WORDS_DEFAULT_LANGUAGE;
     definition->words.stemmed_size_min = WORDS_STEMMED_SIZE_MIN;
     definition->prefixes = memory_alloc(sizeof(*definition->prefixes));
@@ -541,6 +543,8 @@ static void put_options(struct writer *writer, const struct search_definition *d
         put_list(writer, "PREFIX", definition->prefixes, definition->prefix_count);
     if (strcmp(words->name, WORDS_DEFAULT_LANGUAGE) != 0)
         put_text(writer, "LANGUAGE", bytes_text(words->name));
+    if (definition->language_field.size > 0)
+        put_text(writer, "LANGUAGE_FIELD", definition->language_field);
     if (definition->score != 1) put_double(writer, "SCORE", definition->score);
     if (definition->score_field.size > 0) put_text(writer, "SCORE_FIELD", definition->score_field);
     if (words->has_stop_words)

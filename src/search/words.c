@@ -24,7 +24,9 @@ enum byte_class {
 };
 
 struct search_language {
-    struct sb_stemmer *stemmer; /* owned */
+    const char *name;
+    struct sb_stemmer *stemmer;   /* owned */
+    struct search_language *next; /* owned; those that words_language_for_stems has made */
     uint32_t stemmed_size_min;
     uint8_t classes[256];     /* enum byte_class */
     struct bytes *stop_words; /* owned; sorted, and their texts lie in `stop_texts` */
@@ -165,6 +167,7 @@ const char *words_find_language(struct bytes name)
 struct search_language *words_language_create(const struct language_options *options)
 {
     struct search_language *language = memory_alloc_zero(sizeof(*language));
+    language->name = options->name;
     language->stemmer = sb_stemmer_new(options->name, "UTF_8");
     ensure(language->stemmer != NULL);
     language->stemmed_size_min = options->stemmed_size_min;
@@ -181,10 +184,21 @@ struct search_language *words_language_create(const struct language_options *opt
 void words_language_destroy(struct search_language *language)
 {
     if (language == NULL) return;
+    words_language_destroy(language->next);
     sb_stemmer_delete(language->stemmer);
     memory_free(language->stop_words);
     buffer_fini(&language->stop_texts);
     memory_free(language);
+}
+
+struct search_language *words_language_for_stems(struct search_language *language, const char *name)
+{
+    for (; name != NULL && strcmp(language->name, name) != 0; language = language->next) {
+        if (language->next != NULL) continue;
+        language->next = words_language_create(&(struct language_options){
+            .name = name, .has_stop_words = true, .stemmed_size_min = language->stemmed_size_min });
+    }
+    return language;
 }
 
 bool words_is_separator(const struct search_language *language, char byte)

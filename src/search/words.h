@@ -26,9 +26,14 @@ const char *words_find_language(struct bytes name);
 struct search_language *words_language_create(const struct language_options *options);
 void words_language_destroy(struct search_language *language); /* NULL is allowed */
 
-/* These append a text in Unicode's lower or upper case. Bytes that are no UTF-8 stay as they are. */
+/* These append a text in Unicode's lower or upper case. Bytes that are no UTF-8 are kept. */
 void words_append_lower(struct bytes text, struct buffer *into);
 void words_append_upper(struct bytes text, struct buffer *into);
+
+/* Returns the language that stems as `name` says, which is from words_find_language. With NULL that
+ * is `language` itself. Any other belongs to `language`, and is good only for stems. */
+struct search_language *words_language_for_stems(struct search_language *language,
+                                                 const char *name);
 
 /* Takes the next word of a TEXT value from `*rest`, and leaves it in `word`, in lower case. Stop
  * words are passed over. False at the end. */

@@ -126,6 +126,17 @@ void geo_text(struct geo_point point, char text[GEO_TEXT_SIZE])
 
 /* ---- distances ---- */
 
+double geo_unit_meters(struct bytes unit)
+{
+    static const struct {
+        const char *name;
+        double meters;
+    } units[] = { { "m", 1 }, { "km", 1000 }, { "ft", 0.3048 }, { "mi", 1609.34 } };
+    for (size_t i = 0; i < COUNT_OF(units); i++)
+        if (bytes_is_word(unit, units[i].name)) return units[i].meters;
+    return 0;
+}
+
 static double latitude_distance(double a, double b)
 {
     return EARTH_RADIUS_M * fabs(RADIANS(b) - RADIANS(a));

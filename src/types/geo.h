@@ -7,6 +7,7 @@
 #ifndef EIR_TYPES_GEO_H
 #define EIR_TYPES_GEO_H
 
+#include "base/bytes.h"
 #include "base/units.h"
 
 struct geo_point {
@@ -25,6 +26,9 @@ struct geo_point geo_point_of(double score);
 /* The eleven characters of a geohash as others write them: latitudes up to 90 degrees. */
 #define GEO_TEXT_SIZE 11
 void geo_text(struct geo_point point, char text[GEO_TEXT_SIZE]);
+
+/* The meters in one `m`, `km`, `ft` or `mi`, in any case. Zero for any other word. */
+double geo_unit_meters(struct bytes unit);
 
 /* Metres along a great circle. */
 double geo_distance(struct geo_point a, struct geo_point b);

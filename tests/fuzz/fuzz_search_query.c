@@ -1,13 +1,15 @@
 /* Fuzzes the queries and options of FT.SEARCH: a request is refused with a reason, or it has a tree
  * on which a scan can rely. */
-#include "search/query/request.h"
+#include "search/query/term_match.h"
 #include "search_lines.h"
+#include <math.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 #define FIELDS                                                                                     \
     "SCHEMA t TEXT u TEXT NOSTEM INDEXEMPTY o TEXT NOINDEX g TAG c TAG CASESENSITIVE INDEXEMPTY "  \
-    "n NUMERIC m NUMERIC NOINDEX v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2"
+    "n NUMERIC m NUMERIC NOINDEX v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2 "           \
+    "p GEO INDEXMISSING"
 
 static void check_field(const struct search_definition *definition, uint32_t field,
                         enum search_field_type type)
@@ -39,7 +41,7 @@ static size_t check_node(const struct search_definition *definition, const struc
     if (node->kind == QUERY_AND || node->kind == QUERY_OR || node->kind == QUERY_PHRASE)
         ensure(child_count >= 2);
     else
-        ensure(child_count == (node->kind == QUERY_NOT ? 1 : 0));
+        ensure(child_count == (node->kind == QUERY_NOT || node->kind == QUERY_OPTIONAL));
 
     if (node->kind == QUERY_WORD)
         ensure(node->text_fields.bits[0] >= 1 && node->text_fields.bits[0] <= 3);
@@ -48,7 +50,18 @@ static size_t check_node(const struct search_definition *definition, const struc
     if (node->kind == QUERY_TAG) check_field(definition, node->field, FIELD_TAG);
     if (node->kind == QUERY_RANGE) check_field(definition, node->field, FIELD_NUMERIC);
     if (node->kind == QUERY_VECTOR_RANGE) check_vector(definition, &node->vector);
+    if (node->kind == QUERY_MISSING) ensure(definition->fields[node->field].type == FIELD_GEO);
+    if (node->kind == QUERY_RADIUS) check_field(definition, node->field, FIELD_GEO);
+    if (node->kind == QUERY_RADIUS) ensure(node->circle->area_count > 0);
     ensure(node->min <= node->max);
+    ensure(node->weight >= 0 && isfinite(node->weight));
+    if (node->kind == QUERY_WORD || node->kind == QUERY_TAG) {
+        /* All that a term matches has its prefix, which is where the plan looks. */
+        struct bytes text = BYTES("r\xc3\xa9"
+                                  "d*\xc3");
+        if (term_matches(node, text, &(int64_t){ 0 }))
+            ensure(bytes_starts_with(text, term_match_prefix(node)));
+    }
     return named_count;
 }
 

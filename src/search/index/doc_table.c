@@ -60,6 +60,18 @@ bool doc_has_number_between(const struct search_doc *doc, uint32_t field, double
     return false;
 }
 
+bool doc_has_point_within(const struct search_doc *doc, uint32_t field,
+                          const struct search_circle *circle, int64_t *work)
+{
+    struct doc_trailer trailer = trailer_of(doc);
+    *work -= (trailer.end - trailer.numbers) / 64;
+    for (const uint8_t *at = trailer.numbers; at < trailer.end; at += NUMBER_SIZE) {
+        double number = number_at(at, field);
+        if (!isnan(number) && search_circle_contains(circle, number, work)) return true;
+    }
+    return false;
+}
+
 static char *write_number(char *at, uint16_t field, double number)
 {
     memcpy(at, &field, sizeof(field));
@@ -74,7 +86,7 @@ static struct search_doc *doc_create(const struct doc_facts *facts,
     ensure(facts->key.size <= UINT32_MAX);
     size_t number_count = values->has_score;
     for (size_t i = 0; i < values->value_count; i++)
-        number_count += fields[values->values[i].field].type == FIELD_NUMERIC;
+        number_count += search_type_has_numbers(fields[values->values[i].field].type);
     uint8_t counts[4 * VARINT_SIZE_MAX];
     uint8_t *end =
         varint_write(varint_write(counts, facts->size.length), facts->size.frequency_max);
@@ -95,7 +107,7 @@ static struct search_doc *doc_create(const struct doc_facts *facts,
     if (values->has_score) at = write_number(at, DOC_SCORE_FIELD, (double)values->score);
     for (size_t i = 0; i < values->value_count; i++) {
         uint16_t field = (uint16_t)values->values[i].field;
-        if (fields[field].type == FIELD_NUMERIC)
+        if (search_type_has_numbers(fields[field].type))
             at = write_number(at, field, values->values[i].number);
     }
     return doc;

@@ -12,6 +12,7 @@
 #include "search/index/id_trie.h"
 #include "search/index/pair_tree.h"
 #include "search/index/varint.h"
+#include "search/points.h"
 
 /* At one new id in every 3 microseconds, these last for 53 years. */
 #define DOC_ID_BITS 49
@@ -54,6 +55,8 @@ static inline struct doc_size doc_size_of(const struct search_doc *doc)
 double doc_first_number(const struct search_doc *doc, uint32_t field);
 bool doc_has_number_between(const struct search_doc *doc, uint32_t field, double min, double max,
                             int64_t *work);
+bool doc_has_point_within(const struct search_doc *doc, uint32_t field,
+                          const struct search_circle *circle, int64_t *work);
 
 struct doc_snapshot {
     struct list_link link;

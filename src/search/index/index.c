@@ -34,6 +34,7 @@ struct search_index *search_index_create(const struct search_definition *definit
     for (size_t i = 0; i < index->field_count; i++) {
         const struct search_field *field = &definition->fields[i];
         dictionary_init(&index->fields[i].tags, hash_key, false);
+        if (field->flags & FIELD_INDEXMISSING) index->has_missing_terms = true;
         if (field->type == FIELD_VECTOR) {
             index->fields[i].vectors = vector_store_create(&field->vector);
             index->has_vectors = true;
@@ -70,6 +71,7 @@ void search_index_destroy(struct search_index *index)
 bool index_stem_pair(const struct search_index *index, struct search_term *word,
                      struct tree_pair *pair)
 {
+    if (index_marks_stems(index) || index_is_marked(term_text(word))) return false;
     struct bytes stem = words_indexed_stem(index->definition->language, term_text(word));
     if (stem.size == 0) return false;
     *pair = (struct tree_pair){ .key = dictionary_hash(&index->words, stem), .pointer = word };
@@ -153,6 +155,46 @@ static void add_words(struct search_index *index, const struct search_field *fie
     flush_words(index, &batch, work);
 }
 
+static void add_marked(struct search_index *index, struct bytes text, uint64_t place, int64_t *work)
+{
+    uint64_t hash = dictionary_hash(&index->words, text);
+    add_posting(index, find_or_add_term(index, &index->words, hash, text, work), place);
+}
+
+/* Each stem gets the place of its word. `position` is that of the value's first word. */
+static void add_stems(struct search_index *index, const struct search_value *value,
+                      const char *language_name, uint64_t position, int64_t *work)
+{
+    const struct search_field *field = &index->definition->fields[value->field];
+    if (field->flags & FIELD_NOSTEM) return;
+    struct search_language *language = index->definition->language;
+    struct search_language *stemmer = words_language_for_stems(language, language_name);
+    struct bytes rest = value->text;
+    for (; words_next(language, &rest, &index->scratch); position++) {
+        struct bytes stem = words_indexed_stem(stemmer, buffer_bytes(&index->scratch));
+        *work -= 30;
+        if (stem.size == 0) continue;
+        buffer_clear(&index->scratch);
+        buffer_append_byte(&index->scratch, MARK_STEM);
+        buffer_append(&index->scratch, stem);
+        add_marked(index, buffer_bytes(&index->scratch),
+                   position << index->field_bits | field->text_index, work);
+    }
+}
+
+static void add_missing_fields(struct search_index *index, const struct search_document *document,
+                               int64_t *work)
+{
+    size_t end = 0;
+    for (size_t field = 0; field < index->field_count; field++) {
+        size_t start = end;
+        while (end < document->value_count && document->values[end].field == field) end++;
+        char room[MISSING_TERM_SIZE];
+        if (start == end && (index->definition->fields[field].flags & FIELD_INDEXMISSING))
+            add_marked(index, index_missing_term(field, room), 0, work);
+    }
+}
+
 static void add_tags(struct search_index *index, const struct search_value *value, int64_t *work)
 {
     const struct search_field *field = &index->definition->fields[value->field];
@@ -186,11 +228,13 @@ static void add_records(struct search_index *index, const struct search_document
         const struct search_field *field = &index->definition->fields[value->field];
         if (field->flags & FIELD_NOINDEX) continue;
         if (field->type == FIELD_TAG) add_tags(index, value, work);
-        if (field->type == FIELD_NUMERIC) add_number(index, value, work);
+        if (search_type_has_numbers(field->type)) add_number(index, value, work);
         if (field->type != FIELD_TEXT) continue;
         if (i > 0 && value[-1].field == value->field) position += VALUE_GAP;
+        if (index_marks_stems(index)) add_stems(index, value, document->language, position, work);
         add_words(index, field, value->text, &position, work);
     }
+    if (index->has_missing_terms) add_missing_fields(index, document, work);
     buffer_trim(&index->scratch, SCRATCH_MAX);
     index->version++;
 }
@@ -216,6 +260,8 @@ static uint64_t digest_values(const struct search_index *index,
                               const struct search_document *document, int64_t *work)
 {
     uint64_t digest = 0;
+    if (document->language != NULL)
+        digest = hash_bytes(&index->docs.rules.hash_key, bytes_text(document->language));
     for (size_t i = 0; i < document->value_count; i++) {
         const struct search_value *value = &document->values[i];
         bool is_number = index->definition->fields[value->field].type == FIELD_NUMERIC;

@@ -36,7 +36,7 @@ struct search_index {
     unsigned field_bits;        /* of a place */
     struct field_index *fields; /* owned */
     size_t field_count;
-    bool has_vectors;
+    bool has_vectors, has_missing_terms;
     size_t graph_field; /* whose graph has had the last turn */
 
     /* A record is an occurrence of a word, a tag or a number. */
@@ -61,7 +61,43 @@ static inline uint64_t index_number_key(double number)
     return bits >> 63 ? ~bits : bits | (uint64_t)1 << 63;
 }
 
-/* Makes the word's pair in `stems`. False: it has none, being short or its own stem. */
+static inline double index_key_number(uint64_t key)
+{
+    uint64_t bits = key >> 63 ? key & ~((uint64_t)1 << 63) : ~key;
+    double number;
+    memcpy(&number, &bits, sizeof(number));
+    return number;
+}
+
+/* The dictionary of words also has terms that are no words. Each begins with one of these letters,
+ * which no word does, since words are in lower case. */
+enum term_mark {
+    MARK_MISSING = 'M', /* the number of a field follows, which its documents lack */
+    MARK_STEM = 'S',    /* a stem follows */
+};
+
+static inline bool index_is_marked(struct bytes term)
+{
+    return term.size > 0 && (term.data[0] == MARK_MISSING || term.data[0] == MARK_STEM);
+}
+
+#define MISSING_TERM_SIZE 3
+static inline struct bytes index_missing_term(size_t field, char room[MISSING_TERM_SIZE])
+{
+    room[0] = MARK_MISSING;
+    room[1] = (char)(field >> 8);
+    room[2] = (char)field;
+    return bytes_of(room, MISSING_TERM_SIZE);
+}
+
+/* With LANGUAGE_FIELD, a word's stem depends on its document. So `stems` stays empty, and each stem
+ * is a marked term with postings of its own. */
+static inline bool index_marks_stems(const struct search_index *index)
+{
+    return index->definition->language_field.size > 0;
+}
+
+/* Makes the word's pair in `stems`. False: it has none, as when it is short or its own stem. */
 bool index_stem_pair(const struct search_index *index, struct search_term *word,
                      struct tree_pair *pair);
 /* Kills a document that is no tombstone, with its vectors. `hash` is that of its key. */

@@ -138,7 +138,7 @@ static void sweep_some(struct search_index *index, int64_t *work)
         return;
     }
     struct field_index *field = &index->fields[at];
-    bool is_done = index->definition->fields[at].type == FIELD_NUMERIC
+    bool is_done = search_type_has_numbers(index->definition->fields[at].type)
                        ? sweep_numbers(index, &field->numbers, work)
                        : sweep_terms(index, &field->tags, work);
     if (is_done) index->sweep = (struct index_sweep){ .is_running = true, .field = at + 1 };

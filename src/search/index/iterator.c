@@ -4,6 +4,7 @@
 
 #include "base/ensure.h"
 #include "base/memory.h"
+#include "search/index/proximity.h"
 
 /* Chunks double from the size that a usual query needs, so that few have to be freed. */
 #define CHUNK_SIZE_MIN (2 * KIB)
@@ -49,18 +50,11 @@ static struct posting seek(struct iterator_context *context, struct search_itera
     return term->term.cursor.posting;
 }
 
-static bool is_in_fields(const struct iterator_context *context, const struct text_fields *fields,
-                         uint64_t place)
-{
-    uint64_t field = place & (((uint64_t)1 << context->index->field_bits) - 1);
-    return fields == NULL || fields->bits[field / 64] >> field % 64 & 1;
-}
-
 static enum iterator_answer ask_term(struct iterator_context *context, struct search_iterator *term,
                                      uint64_t id)
 {
     struct posting found = seek(context, term, id, 0);
-    while (found.id == id && !is_in_fields(context, term->term.fields, found.place)) {
+    while (found.id == id && !iterator_is_in_fields(context, term->term.fields, found.place)) {
         found = seek(context, term, id, found.place + 1);
         if (--*context->work <= 0) return ANSWER_OPEN;
     }
@@ -80,7 +74,7 @@ static enum iterator_answer ask_phrase(struct iterator_context *context,
         uint64_t wanted = phrase->group.bound + at;
         struct posting found = seek(context, phrase->group.children[at], id, wanted << field_bits);
         uint64_t position = found.place >> field_bits;
-        position += !is_in_fields(context, &phrase->node->text_fields, found.place);
+        position += !iterator_is_in_fields(context, &phrase->node->text_fields, found.place);
         bool fits = found.id == id && position == wanted;
         if (found.id != id || (fits && at + 1 == phrase->group.count)) {
             phrase->next = fits ? id + 1 : found.id;
@@ -194,13 +188,15 @@ static enum iterator_answer ask_list(struct search_iterator *iterator, uint64_t 
     return found == id ? ANSWER_YES : ANSWER_NO;
 }
 
-/* Reading a document costs as much as setting the bits of 16 ids, or as sorting two. */
+/* Reading a document costs as much as setting the bits of 16 ids, as sorting two, or as testing two
+ * points. */
 bool iterator_should_collect(const struct iterator_context *context,
                              const struct search_iterator *range, uint64_t demand)
 {
     struct id_bounds bounds = bounds_of(context, range->estimate);
+    bool sets_bits = id_list_is_dense(bounds) && range->node->kind == QUERY_RANGE;
     return id_list_room_size(bounds) <= context->list_bytes_left &&
-           range->estimate / (id_list_is_dense(bounds) ? 16 : 2) <= demand;
+           range->estimate / (sets_bits ? 16 : 2) <= demand;
 }
 
 /* True when all ids are there. The list has room for them: they were counted after the snapshot
@@ -209,7 +205,6 @@ static bool collect_range(struct iterator_context *context, struct search_iterat
 {
     const struct pair_tree *numbers = &context->index->fields[range->node->field].numbers;
     uint64_t last_key = index_number_key(range->node->max);
-    if (!id_list_prepare(range->ids.list, context->work)) return false;
     do {
         struct pair_run run = pair_tree_after(numbers, NULL, range->ids.last);
         if (run.count == 0) return true;
@@ -226,6 +221,36 @@ static bool collect_range(struct iterator_context *context, struct search_iterat
     return false;
 }
 
+/* The same for a circle, whose areas also have points that lie outside it. */
+static bool collect_circle(struct iterator_context *context, struct search_iterator *range)
+{
+    const struct pair_tree *numbers = &context->index->fields[range->node->field].numbers;
+    const struct search_circle *circle = range->node->circle;
+    do {
+        struct geo_area area = circle->areas[range->ids.area];
+        if (range->ids.last.key == 0) range->ids.last.key = index_number_key(area.min);
+        struct pair_run run = pair_tree_after(numbers, NULL, range->ids.last);
+        *context->work -= 15;
+        size_t i = 0;
+        for (; i < run.count && index_key_number(run.pairs[i].key) < area.max; i++) {
+            range->ids.last = run.pairs[i];
+            if (search_circle_contains(circle, index_key_number(run.pairs[i].key), context->work))
+                id_list_add(range->ids.list, run.pairs[i].number);
+        }
+        if (i > 0 && i == run.count) continue;
+        range->ids.last = (struct tree_pair){ 0 };
+        if (++range->ids.area == circle->area_count) return true;
+    } while (*context->work > 0);
+    return false;
+}
+
+static bool collect(struct iterator_context *context, struct search_iterator *range)
+{
+    if (!id_list_prepare(range->ids.list, context->work)) return false;
+    return range->node->kind == QUERY_RADIUS ? collect_circle(context, range)
+                                             : collect_range(context, range);
+}
+
 static enum iterator_answer ask_range(struct iterator_context *context,
                                       struct search_iterator *range, uint64_t id, uint64_t demand)
 {
@@ -233,11 +258,11 @@ static enum iterator_answer ask_range(struct iterator_context *context,
     if (!range->ids.has_chosen && iterator_should_collect(context, range, demand)) {
         context->list_bytes_left -= id_list_room_size(bounds_of(context, range->estimate));
         range->ids.list = iterator_create_list(context, range->estimate);
-        range->ids.last = (struct tree_pair){ .key = index_number_key(node->min) };
+        if (node->kind == QUERY_RANGE) range->ids.last.key = index_number_key(node->min);
     }
     range->ids.has_chosen = true;
     if (range->ids.list != NULL) {
-        if (!range->ids.has_collected && !collect_range(context, range)) return ANSWER_OPEN;
+        if (!range->ids.has_collected && !collect(context, range)) return ANSWER_OPEN;
         range->ids.has_collected = true;
         if (!id_list_sort(range->ids.list, context->work)) return ANSWER_OPEN;
         range->kind = ITERATOR_LIST;
@@ -247,7 +272,10 @@ static enum iterator_answer ask_range(struct iterator_context *context,
     range->next = id + 1;
     *context->work -= 3;
     if (doc == NULL) return ANSWER_NO;
-    bool matches = doc_has_number_between(*doc, node->field, node->min, node->max, context->work);
+    bool matches =
+        node->kind == QUERY_RADIUS
+            ? doc_has_point_within(*doc, node->field, node->circle, context->work)
+            : doc_has_number_between(*doc, node->field, node->min, node->max, context->work);
     return matches ? ANSWER_YES : ANSWER_NO;
 }
 
@@ -286,6 +314,7 @@ enum iterator_answer iterator_ask(struct iterator_context *context,
     case ITERATOR_LIST: return ask_list(iterator, id);
     case ITERATOR_RANGE: return ask_range(context, iterator, id, demand);
     case ITERATOR_VECTOR_RANGE: return ask_vector_range(context, iterator, id, demand);
+    case ITERATOR_PROXIMITY: return proximity_ask(context, iterator, id);
     }
     ensure_unreachable();
 }

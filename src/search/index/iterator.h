@@ -18,8 +18,9 @@ enum iterator_kind {
     ITERATOR_OR,
     ITERATOR_NOT,
     ITERATOR_LIST,  /* sorted ids: those of INKEYS, or of a narrow range */
-    ITERATOR_RANGE, /* it reads each document's numbers, unless it turns into a list */
+    ITERATOR_RANGE, /* also a circle. It reads each document, unless it turns into a list */
     ITERATOR_VECTOR_RANGE,
+    ITERATOR_PROXIMITY, /* the last child of an AND with a slop or an order (proximity.h) */
 };
 
 struct search_iterator {
@@ -37,16 +38,23 @@ struct search_iterator {
             /* Those of an AND begin with the rarest, and those of an OR are a heap by `next`. */
             struct search_iterator **children;
             uint32_t count, capacity;
-            uint32_t at;    /* the child that an open question has reached */
-            uint64_t bound; /* AND: the highest `next` so far. A phrase: its first position */
+            uint32_t at;         /* the child that an open question has reached */
+            uint32_t first_word; /* where the open child's terms begin among the plan's words */
+            uint64_t bound;      /* AND: the highest `next` so far. A phrase: its first position */
             /* While it is planned: what comes next, and the child that is not complete yet. */
             const struct query_node *next_node;
             const struct search_term *last_term;
             struct search_iterator *open_child;
+            union {
+                struct search_iterator *proximity; /* of an AND that is being planned, or NULL */
+                struct proximity_window *window;   /* of an ITERATOR_PROXIMITY */
+                bool lacks_word;                   /* of a phrase */
+            };
         } group;
         struct {
             struct id_list *list;  /* NULL: a range reads documents */
             struct tree_pair last; /* that a range has collected */
+            uint32_t area;         /* of a circle, in which `last` lies */
             bool has_chosen, has_collected;
         } ids;
         struct vector_scan *vectors; /* borrowed */
@@ -72,6 +80,14 @@ struct iterator_context {
     size_t list_bytes_left;              /* for the lists of ranges */
     int64_t *work;                       /* borrowed for one step */
 };
+
+/* With NULL for `fields`, every place is. */
+static inline bool iterator_is_in_fields(const struct iterator_context *context,
+                                         const struct text_fields *fields, uint64_t place)
+{
+    uint64_t field = place & (((uint64_t)1 << context->index->field_bits) - 1);
+    return fields == NULL || fields->bits[field / 64] >> field % 64 & 1;
+}
 
 struct id_list *iterator_create_list(struct iterator_context *context, size_t capacity);
 /* Whether a range would collect its ids if it were asked for `demand` documents. */

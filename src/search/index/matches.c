@@ -23,6 +23,7 @@ static void add_vector_scan(struct search_matches *matches, const struct query_v
 
 static void add_range_scans(struct search_matches *matches, const struct query_node *node)
 {
+    if (node->kind == QUERY_OPTIONAL) return;
     if (node->kind == QUERY_VECTOR_RANGE) add_vector_scan(matches, &node->vector);
     for (const struct query_node *child = node->first_child; child != NULL; child = child->next)
         add_range_scans(matches, child);
@@ -192,8 +193,8 @@ enum match_result matches_next(struct search_matches *matches, struct search_mat
         if (state == PLAN_MORE) return MATCH_PAUSED;
         if (state == PLAN_TOO_MANY_EXPANSIONS) {
             snprintf(error->text, sizeof(error->text),
-                     "The query's prefixes, suffixes and stems expand to more than %d words or "
-                     "tags",
+                     "The query's affixes, patterns, fuzzy terms, stems and slops expand to more "
+                     "than %d words or tags",
                      SEARCH_EXPANSIONS_MAX);
             return MATCH_FAILED;
         }

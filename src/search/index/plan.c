@@ -3,6 +3,8 @@
 #include "search/index/plan.h"
 
 #include "base/ensure.h"
+#include "search/index/proximity.h"
+#include "search/query/term_match.h"
 
 /* An AND keeps this many of its rarest operands in order. The rest are seldom reached. */
 #define SORTED_OPERANDS_MAX 8
@@ -69,8 +71,12 @@ static void add_term(struct search_plan *plan, struct search_iterator *group,
     struct search_iterator *child = create(plan, ITERATOR_TERM, group->node);
     child->estimate = term->postings.count;
     child->term.cursor.postings = &term->postings;
-    child->term.fields = group->node->kind == QUERY_TAG ? NULL : fields;
+    bool is_word = group->node->kind == QUERY_WORD || group->node->kind == QUERY_PHRASE;
+    child->term.fields = is_word ? fields : NULL;
     add_child(plan, group, child);
+    /* The empty word has no position. */
+    if (plan->open_proximity_count > 0 && is_word && term->size > 0)
+        add_child(plan, &plan->words, child);
 }
 
 /* False if the index lacks the text. */
@@ -109,37 +115,38 @@ static enum plan_state add_words_of_stem(struct search_plan *plan, struct search
     }
 }
 
-static bool has_affix(struct bytes text, struct bytes affix, enum term_match match)
+static void add_marked_stem(struct search_plan *plan, struct search_iterator *group)
 {
-    if (text.size < affix.size) return false;
-    if (match == MATCH_PREFIX) return bytes_starts_with(text, affix);
-    if (match == MATCH_SUFFIX) return bytes_equal(bytes_from(text, text.size - affix.size), affix);
-    return affix.size == 0 || memmem(text.data, text.size, affix.data, affix.size) != NULL;
+    struct bytes stem = group->node->stem;
+    char *text = iterator_arena_alloc(&plan->context.arena, 1 + stem.size);
+    text[0] = MARK_STEM;
+    memcpy(text + 1, stem.data, stem.size);
+    add_exact(plan, group, bytes_of(text, 1 + stem.size));
 }
 
-/* The terms with a prefix follow each other. For a suffix or an infix, all terms are read. */
+/* The terms with a prefix follow each other. Without a prefix, all terms are read. */
 static enum plan_state add_expansions(struct search_plan *plan, struct search_iterator *group)
 {
     const struct query_node *node = group->node;
     const struct search_dictionary *dictionary = dictionary_of(plan, node);
-    bool is_prefix = node->match == MATCH_PREFIX;
+    struct bytes prefix = term_match_prefix(node);
     for (;;) {
         const struct search_term *term = group->group.last_term;
-        struct pair_run run = term != NULL ? dictionary_after(dictionary, term)
-                              : is_prefix  ? dictionary_from(dictionary, node->text)
-                                           : pair_tree_first(&dictionary->order);
-        *plan->context.work -= 15;
+        struct pair_run run = term != NULL      ? dictionary_after(dictionary, term)
+                              : prefix.size > 0 ? dictionary_from(dictionary, prefix)
+                                                : pair_tree_first(&dictionary->order);
+        *plan->context.work -= 15 + (int64_t)prefix.size / 16;
         if (run.count == 0) return PLAN_DONE;
         for (size_t i = 0; i < run.count; i++) {
             if (i + 4 < run.count) __builtin_prefetch(run.pairs[i + 4].pointer);
             term = group->group.last_term = run.pairs[i].pointer;
-            *plan->context.work -= 4 + term->size / 32;
-            if (has_affix(term_text(term), node->text, node->match)) {
+            *plan->context.work -= 4;
+            if (!bytes_starts_with(term_text(term), prefix)) return PLAN_DONE;
+            bool is_marked = node->kind == QUERY_WORD && index_is_marked(term_text(term));
+            if (!is_marked && term_matches(node, term_text(term), plan->context.work)) {
                 if (++plan->expansion_count > SEARCH_EXPANSIONS_MAX)
                     return PLAN_TOO_MANY_EXPANSIONS;
                 add_term(plan, group, term, &node->text_fields);
-            } else if (is_prefix) {
-                return PLAN_DONE;
             }
             if (*plan->context.work <= 0) return PLAN_MORE;
         }
@@ -153,9 +160,12 @@ static enum plan_state add_terms(struct search_plan *plan, struct search_iterato
     if (node->kind == QUERY_WORD && node->stem.size > 0) {
         enum plan_state state = add_words_of_stem(plan, group);
         if (state != PLAN_DONE) return state;
+        if (index_marks_stems(plan->context.index)) add_marked_stem(plan, group);
         if (!bytes_equal(node->stem, node->text)) add_exact(plan, group, node->stem);
     }
-    add_exact(plan, group, node->text);
+    char room[MISSING_TERM_SIZE];
+    add_exact(plan, group,
+              node->kind == QUERY_MISSING ? index_missing_term(node->field, room) : node->text);
     return PLAN_DONE;
 }
 
@@ -163,40 +173,93 @@ static enum plan_state add_phrase_words(struct search_plan *plan, struct search_
 {
     for (const struct query_node *word; (word = phrase->group.next_node) != NULL;) {
         phrase->group.next_node = word->next;
-        if (word->kind != QUERY_WORD || !add_exact(plan, phrase, word->text)) {
-            phrase->group.count = 0;
-            break;
-        }
+        if (word->kind != QUERY_WORD || !add_exact(plan, phrase, word->text))
+            phrase->group.lacks_word = true;
         if (*plan->context.work <= 0) return PLAN_MORE;
     }
+    if (phrase->group.lacks_word) phrase->group.count = 0;
     return PLAN_DONE;
+}
+
+/* ---- Slop and order ---- */
+
+static void begin_proximity(struct search_plan *plan, struct search_iterator *all)
+{
+    struct search_iterator *proximity = create(plan, ITERATOR_PROXIMITY, all->node);
+    proximity->group.window =
+        iterator_arena_alloc(&plan->context.arena, sizeof(*proximity->group.window));
+    *proximity->group.window = (struct proximity_window){ 0 };
+    all->group.proximity = proximity;
+    plan->open_proximity_count++;
+}
+
+/* Copies the terms of the AND's latest operand, whose cursors have not moved yet. Each AND above
+ * copies them again, so the copies count as expansions. */
+static enum plan_state add_proximity_operand(struct search_plan *plan, struct search_iterator *all)
+{
+    struct search_iterator *proximity = all->group.proximity;
+    while (all->group.first_word < plan->words.group.count) {
+        if (++plan->expansion_count > SEARCH_EXPANSIONS_MAX) return PLAN_TOO_MANY_EXPANSIONS;
+        if (proximity->group.open_child == NULL) {
+            proximity->group.open_child = create(plan, ITERATOR_OR, NULL);
+            add_child(plan, proximity, proximity->group.open_child);
+        }
+        struct search_iterator *term = create(plan, ITERATOR_TERM, NULL);
+        *term = *plan->words.group.children[all->group.first_word++];
+        add_child(plan, proximity->group.open_child, term);
+        if (*plan->context.work <= 0) return PLAN_MORE;
+    }
+    proximity->group.open_child = NULL;
+    return PLAN_DONE;
+}
+
+static void end_proximity(struct search_plan *plan, struct search_iterator *all)
+{
+    struct search_iterator *proximity = all->group.proximity;
+    /* It cannot skip, and reads positions, so the AND asks it last. */
+    proximity->estimate = UINT64_MAX;
+    if (proximity->group.count > 1) add_child(plan, all, proximity);
+    if (--plan->open_proximity_count == 0) plan->words.group.count = 0;
 }
 
 /* ---- The tree ---- */
 
+static uint64_t count_between(struct search_plan *plan, uint32_t field, double min, double max)
+{
+    if (!(min <= max)) return 0;
+    const struct pair_tree *numbers = &plan->context.index->fields[field].numbers;
+    *plan->context.work -= 60;
+    return pair_tree_rank(numbers, index_number_key(max) + 1) -
+           pair_tree_rank(numbers, index_number_key(min));
+}
+
 static uint64_t count_range(struct search_plan *plan, const struct query_node *node)
 {
-    if (!(node->min <= node->max)) return 0;
-    const struct pair_tree *numbers = &plan->context.index->fields[node->field].numbers;
-    *plan->context.work -= 60;
-    return pair_tree_rank(numbers, index_number_key(node->max) + 1) -
-           pair_tree_rank(numbers, index_number_key(node->min));
+    if (node->kind == QUERY_RANGE) return count_between(plan, node->field, node->min, node->max);
+    uint64_t count = 0;
+    for (size_t i = 0; i < node->circle->area_count; i++) {
+        struct geo_area area = node->circle->areas[i];
+        count += count_between(plan, node->field, area.min, area.max - 1);
+    }
+    return count;
 }
 
 static struct search_iterator *begin_node(struct search_plan *plan, const struct query_node *node)
 {
     static const enum iterator_kind kinds[] = {
-        [QUERY_ALL] = ITERATOR_ALL,     [QUERY_NONE] = ITERATOR_NONE,
-        [QUERY_AND] = ITERATOR_AND,     [QUERY_OR] = ITERATOR_OR,
-        [QUERY_NOT] = ITERATOR_NOT,     [QUERY_PHRASE] = ITERATOR_PHRASE,
-        [QUERY_WORD] = ITERATOR_OR,     [QUERY_TAG] = ITERATOR_OR,
-        [QUERY_RANGE] = ITERATOR_RANGE, [QUERY_VECTOR_RANGE] = ITERATOR_VECTOR_RANGE,
+        [QUERY_ALL] = ITERATOR_ALL,      [QUERY_NONE] = ITERATOR_NONE,
+        [QUERY_AND] = ITERATOR_AND,      [QUERY_OR] = ITERATOR_OR,
+        [QUERY_NOT] = ITERATOR_NOT,      [QUERY_PHRASE] = ITERATOR_PHRASE,
+        [QUERY_WORD] = ITERATOR_OR,      [QUERY_TAG] = ITERATOR_OR,
+        [QUERY_RANGE] = ITERATOR_RANGE,  [QUERY_VECTOR_RANGE] = ITERATOR_VECTOR_RANGE,
+        [QUERY_OPTIONAL] = ITERATOR_ALL, [QUERY_MISSING] = ITERATOR_OR,
+        [QUERY_RADIUS] = ITERATOR_RANGE,
     };
     struct search_iterator *iterator = create(plan, kinds[node->kind], node);
     iterator->is_planned = true;
-    if (node->kind == QUERY_ALL) {
+    if (iterator->kind == ITERATOR_ALL) {
         iterator->estimate = doc_count(plan);
-    } else if (node->kind == QUERY_RANGE) {
+    } else if (iterator->kind == ITERATOR_RANGE) {
         iterator->estimate = count_range(plan, node);
         if (iterator->estimate == 0) iterator->kind = ITERATOR_NONE;
     } else if (node->kind == QUERY_VECTOR_RANGE) {
@@ -206,6 +269,7 @@ static struct search_iterator *begin_node(struct search_plan *plan, const struct
     } else if (node->kind != QUERY_NONE) {
         iterator->is_planned = false;
         iterator->group.next_node = node->first_child;
+        if (query_has_proximity(node)) begin_proximity(plan, iterator);
     }
     return iterator;
 }
@@ -215,14 +279,21 @@ static enum plan_state complete(struct search_plan *plan, struct search_iterator
 static enum plan_state add_operands(struct search_plan *plan, struct search_iterator *group)
 {
     for (const struct query_node *node; (node = group->group.next_node) != NULL;) {
-        if (group->group.open_child == NULL) group->group.open_child = begin_node(plan, node);
+        if (group->group.open_child == NULL) {
+            group->group.first_word = plan->words.group.count;
+            group->group.open_child = begin_node(plan, node);
+        }
         enum plan_state state = complete(plan, &group->group.open_child);
+        if (state == PLAN_DONE && group->group.proximity != NULL)
+            state = add_proximity_operand(plan, group);
         if (state != PLAN_DONE) return state;
+        if (group->kind == ITERATOR_NOT) plan->words.group.count = group->group.first_word;
         add_child(plan, group, group->group.open_child);
         group->group.open_child = NULL;
         group->group.next_node = node->next;
         if (*plan->context.work <= 0) return PLAN_MORE;
     }
+    if (group->group.proximity != NULL) end_proximity(plan, group);
     return PLAN_DONE;
 }
 
@@ -232,9 +303,9 @@ static enum plan_state complete(struct search_plan *plan, struct search_iterator
     struct search_iterator *group = *iterator;
     if (group->is_planned) return PLAN_DONE;
     enum query_kind kind = group->node->kind;
-    enum plan_state state = kind == QUERY_WORD || kind == QUERY_TAG ? add_terms(plan, group)
-                            : kind == QUERY_PHRASE                  ? add_phrase_words(plan, group)
-                                                                    : add_operands(plan, group);
+    enum plan_state state = group->node->first_child == NULL ? add_terms(plan, group)
+                            : kind == QUERY_PHRASE           ? add_phrase_words(plan, group)
+                                                             : add_operands(plan, group);
     if (state != PLAN_DONE) return state;
 
     if (kind == QUERY_NOT) {

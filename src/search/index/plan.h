@@ -17,9 +17,14 @@ struct search_plan {
     struct vector_scan **vector_scans; /* borrowed; for each VECTOR_RANGE that is still to come */
     struct search_iterator *query, *keys;
     size_t key_index, expansion_count;
+    /* While ANDs with a slop or an order are open, the children of `words` are the terms of all
+     * words that have been planned below them, outside negations. */
+    size_t open_proximity_count;
+    struct search_iterator words;
 };
 
-/* Borrows all arguments. `vector_scans` has one for each VECTOR_RANGE, in the order of the text. */
+/* Borrows all arguments. `vector_scans` has one for each VECTOR_RANGE, in the order of the text,
+ * except for those in optional clauses. */
 void plan_init(struct search_plan *plan, const struct search_index *index,
                const struct doc_snapshot *snapshot, const struct search_request *request,
                struct vector_scan **vector_scans);

@@ -63,8 +63,11 @@ static void add_text_fields(struct explainer *explainer, struct text_fields fiel
 
 static void add_term(struct explainer *explainer, const struct query_node *node)
 {
+    if (node->match == MATCH_PATTERN) add(explainer, "PATTERN ");
     if (node->match == MATCH_SUFFIX || node->match == MATCH_INFIX) add(explainer, "*");
+    for (unsigned i = 0; i < node->edit_count; i++) add(explainer, "%");
     add_escaped(explainer, node->text);
+    for (unsigned i = 0; i < node->edit_count; i++) add(explainer, "%");
     if (node->match == MATCH_PREFIX || node->match == MATCH_INFIX) add(explainer, "*");
 }
 
@@ -99,6 +102,19 @@ static void add_range(struct explainer *explainer, const struct query_node *node
     add(explainer, "]");
 }
 
+static void add_circle(struct explainer *explainer, const struct query_node *node)
+{
+    const struct geo_shape *shape = &node->circle->shape;
+    const double numbers[] = { shape->center.longitude, shape->center.latitude, shape->radius_m };
+    add_field(explainer, node->field);
+    add(explainer, ":[");
+    for (size_t i = 0; i < COUNT_OF(numbers); i++) {
+        add_number(explainer, numbers[i]);
+        add(explainer, " ");
+    }
+    add(explainer, "m]");
+}
+
 static void add_distance_name(struct explainer *explainer, const struct query_vector *vector)
 {
     if (vector->distance_name.size == 0) return;
@@ -118,6 +134,13 @@ static void add_head(struct explainer *explainer, const struct query_node *node)
     case QUERY_PHRASE: add(explainer, "EXACT"); break;
     case QUERY_WORD: add_word(explainer, node); break;
     case QUERY_RANGE: add_range(explainer, node); break;
+    case QUERY_RADIUS: add_circle(explainer, node); break;
+    case QUERY_OPTIONAL: add(explainer, "OPTIONAL"); break;
+    case QUERY_MISSING:
+        add(explainer, "ismissing(");
+        add_field(explainer, node->field);
+        add(explainer, ")");
+        break;
     case QUERY_TAG:
         add_field(explainer, node->field);
         add(explainer, ":{");

@@ -111,6 +111,8 @@ struct query_node *parser_node(struct query_parser *parser, enum query_kind kind
     parser->node_count++;
     struct query_node *node = parser_alloc_zero(parser, sizeof(*node));
     node->kind = kind;
+    node->weight = 1;
+    if (kind == QUERY_AND) node->proximity = parser->proximity;
     return node;
 }
 
@@ -134,11 +136,12 @@ struct query_node *parser_join(struct query_parser *parser, enum query_kind kind
     return node;
 }
 
-struct query_node *parser_negate(struct query_parser *parser, struct query_node *node)
+struct query_node *parser_wrap(struct query_parser *parser, enum query_kind kind,
+                               struct query_node *child)
 {
-    struct query_node *negation = node != NULL ? parser_node(parser, QUERY_NOT) : NULL;
-    if (negation != NULL) negation->first_child = node;
-    return negation;
+    struct query_node *node = child != NULL ? parser_node(parser, kind) : NULL;
+    if (node != NULL) node->first_child = child;
+    return node;
 }
 
 /* ---- Parameters and fields ---- */

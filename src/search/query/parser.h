@@ -38,6 +38,7 @@ struct query_parser {
     struct query_parameter *parameters; /* owned, and sorted; their texts are borrowed */
     size_t parameter_count;
     struct text_scope scope;
+    struct query_proximity proximity;                  /* SLOP and INORDER, for each AND */
     struct text_fields unstemmed_fields, empty_fields; /* those with NOSTEM, and INDEXEMPTY */
     struct buffer unescaped, lowered;                  /* owned; room for one term */
 
@@ -68,7 +69,9 @@ void node_list_add(struct node_list *list, struct query_node *node); /* NULL is 
 /* Returns a node of this kind with the list as its children. A single node stays as it is. */
 struct query_node *parser_join(struct query_parser *parser, enum query_kind kind,
                                struct node_list list);
-struct query_node *parser_negate(struct query_parser *parser, struct query_node *node);
+/* Returns a node of this kind with the one child. */
+struct query_node *parser_wrap(struct query_parser *parser, enum query_kind kind,
+                               struct query_node *child);
 
 /* False: the parameters have this name twice. */
 bool parser_sort_parameters(struct query_parser *parser, struct bytes *duplicate);
@@ -98,9 +101,15 @@ bool text_fields_are_empty(struct text_fields fields);
 /* Whether a word, an affix, a quoted string or a parameter stands next. */
 bool query_term_follows(const struct query_parser *parser);
 struct query_node *query_parse_term(struct query_parser *parser);
+/* This begins at the first percent sign. */
+struct query_node *query_parse_fuzzy(struct query_parser *parser);
 /* These begin after the opening bracket, and at the operator. */
 struct query_node *query_parse_tags(struct query_parser *parser, const struct search_field *field);
 struct query_node *query_parse_range(struct query_parser *parser, const struct search_field *field);
+/* A circle is told from a range by its four values. */
+bool query_circle_follows(const struct query_parser *parser);
+struct query_node *query_parse_circle(struct query_parser *parser,
+                                      const struct search_field *field);
 struct query_node *query_parse_comparison(struct query_parser *parser,
                                           const struct search_field *field);
 
@@ -112,14 +121,20 @@ struct query_bound {
 bool query_bound_parse(struct bytes text, struct query_bound *bound);
 struct query_node *query_range(struct query_parser *parser, const struct search_field *field,
                                struct query_bound min, struct query_bound max);
+struct query_node *query_circle(struct query_parser *parser, const struct search_field *field,
+                                const struct search_circle *circle);
+/* Reads the value of SLOP, or of $slop. -1 stands for any distance. */
+bool query_slop_parse(struct bytes text, uint32_t *slop);
 
 /* ---- query_vector.c ---- */
 
-/* These begin after `=>[`, after VECTOR_RANGE, and after `=>{`. `vector` may be NULL. */
+/* These begin after `=>[`, after VECTOR_RANGE, and after `=>{`. `node` is NULL for KNN, and for a
+ * clause that is dropped. `vector` is NULL for a clause without one. */
 void query_parse_knn(struct query_parser *parser);
 struct query_node *query_parse_vector_range(struct query_parser *parser,
                                             const struct search_field *field);
-void query_parse_attributes(struct query_parser *parser, struct query_vector *vector);
+void query_parse_attributes(struct query_parser *parser, struct query_node *node,
+                            struct query_vector *vector);
 
 /* ---- query.c ---- */
 

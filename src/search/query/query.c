@@ -34,15 +34,47 @@ static bool operand_follows(struct query_parser *parser, const char *ends)
     return lexer_is_word(&parser->lexer, 0) || strchr(ends, next) == NULL;
 }
 
+static bool missing_follows(const struct query_parser *parser)
+{
+    size_t size = strlen("ismissing");
+    return lexer_peek(&parser->lexer, size) == '(' &&
+           bytes_is_word(bytes_of(parser->lexer.text.data + parser->lexer.at, size), "ismissing");
+}
+
+static bool plain_word_follows(struct query_parser *parser)
+{
+    lexer_skip(&parser->lexer);
+    struct lexer ahead = parser->lexer;
+    return !parser->has_failed && lexer_word(&ahead).size > 0 && lexer_peek(&ahead, 0) != '*' &&
+           !missing_follows(parser);
+}
+
+/* Adds the words of dialect 1's run one by one, so that SLOP counts the gaps between them too. */
+static bool add_run(const struct query_parser *parser, struct node_list *operands,
+                    struct query_node *run)
+{
+    if (run == NULL || run->kind != QUERY_AND || run->weight != 1) return false;
+    if (run->proximity.slop != parser->proximity.slop ||
+        run->proximity.is_in_order != parser->proximity.is_in_order)
+        return false;
+    for (struct query_node *word = run->first_child; word != NULL; word = word->next)
+        node_list_add(operands, word);
+    return true;
+}
+
 static struct query_node *parse_sequence(struct query_parser *parser, const char *ends)
 {
     struct node_list operands = { 0 };
     do {
+        bool is_run = parser->rules == RULES_DIALECT_1 && plain_word_follows(parser);
         struct node_list alternatives = { 0 };
         do {
             node_list_add(&alternatives, parse_operand(parser, ends));
         } while (parser->rules == RULES_DIALECT_1 && accept(parser, "|"));
-        node_list_add(&operands, parser_join(parser, QUERY_OR, alternatives));
+        struct query_node *operand = parser_join(parser, QUERY_OR, alternatives);
+        bool stands_alone = operands.first == NULL && !operand_follows(parser, ends);
+        if (!is_run || stands_alone || !add_run(parser, &operands, operand))
+            node_list_add(&operands, operand);
     } while (operand_follows(parser, ends));
     return parser_join(parser, QUERY_AND, operands);
 }
@@ -126,6 +158,8 @@ static struct query_node *parse_brackets(struct query_parser *parser, struct byt
         return field != NULL ? query_parse_vector_range(parser, field) : NULL;
     }
     lexer->at = start;
+    if (query_circle_follows(parser))
+        return query_parse_circle(parser, parser_field(parser, name, offset, FIELD_GEO, false));
     return query_parse_range(parser, parser_field(parser, name, offset, FIELD_NUMERIC, false));
 }
 
@@ -156,14 +190,29 @@ static struct query_node *parse_field_clause(struct query_parser *parser)
     return parse_text_fields(parser, name, offset);
 }
 
-/* ---- Operands ---- */
-
-static bool plain_word_follows(struct query_parser *parser)
+/* Any field may be missing, so its own type is the one that is asked for. */
+static struct query_node *parse_missing(struct query_parser *parser)
 {
-    lexer_skip(&parser->lexer);
-    struct lexer ahead = parser->lexer;
-    return !parser->has_failed && lexer_word(&ahead).size > 0 && lexer_peek(&ahead, 0) != '*';
+    const struct search_definition *definition = parser->definition;
+    lexer_name(&parser->lexer);
+    if (!parser_expect(parser, "(") || !parser_expect(parser, "@")) return NULL;
+    size_t offset = parser->lexer.at - 1;
+    struct bytes name = parser_name(parser);
+    ptrdiff_t index = search_definition_find_field(definition, name);
+    enum search_field_type type = index >= 0 ? definition->fields[index].type : FIELD_TEXT;
+    const struct search_field *field = parser_field(parser, name, offset, type, false);
+    if (field != NULL && !(field->flags & FIELD_INDEXMISSING)) {
+        return parser_fail(parser, offset,
+                           "'ismissing' requires field '%s' to be defined with 'INDEXMISSING'",
+                           search_shown(name).text);
+    }
+    if (!parser_expect(parser, ")")) return NULL;
+    struct query_node *node = parser_node(parser, field != NULL ? QUERY_MISSING : QUERY_NONE);
+    if (node != NULL && field != NULL) node->field = (uint32_t)index;
+    return node;
 }
+
+/* ---- Operands ---- */
 
 static struct query_node *parse_words(struct query_parser *parser)
 {
@@ -187,32 +236,21 @@ static struct query_node *parse_star(struct query_parser *parser)
     return query_term_follows(parser) ? parser_fail_syntax(parser) : parser_node(parser, QUERY_ALL);
 }
 
-/* An optional clause adds only to the score, so it matches all documents. It is still evaluated if
- * it yields a distance. */
-static struct query_node *parse_optional(struct query_parser *parser, const char *ends)
-{
-    size_t distance_count = parser->request->distance_count;
-    struct query_node *node = parse_reach(parser, ends);
-    if (node == NULL) return NULL;
-    struct node_list both = { 0 };
-    if (parser->request->distance_count > distance_count) node_list_add(&both, node);
-    node_list_add(&both, parser_node(parser, QUERY_ALL));
-    return parser_join(parser, QUERY_OR, both);
-}
-
 static struct query_node *parse_clause(struct query_parser *parser, const char *ends)
 {
     struct lexer *lexer = &parser->lexer;
     int next = lexer_skip(lexer);
+    if (missing_follows(parser)) return parse_missing(parser);
     if (query_term_follows(parser)) return parse_words(parser);
     if (next == '@') return parse_field_clause(parser);
     if (next == '*') return parse_star(parser);
-    if (next == '%') return parser_refuse(parser, lexer->at, "fuzzy terms (%...%)");
+    if (next == '%') return query_parse_fuzzy(parser);
 
     /* A sign within the reach of a field ends where that reach does. */
     if (ends[0] == 0) ends = ENDS_SIGN;
-    if (lexer_accept(lexer, "-")) return parser_negate(parser, parse_reach(parser, ends));
-    if (lexer_accept(lexer, "~")) return parse_optional(parser, ends);
+    if (lexer_accept(lexer, "-")) return parser_wrap(parser, QUERY_NOT, parse_reach(parser, ends));
+    if (lexer_accept(lexer, "~"))
+        return parser_wrap(parser, QUERY_OPTIONAL, parse_reach(parser, ends));
     if (!lexer_accept(lexer, "(")) return parser_fail_syntax(parser);
     struct query_node *node = parse_expression(parser);
     return parser_expect(parser, ")") ? node : NULL;
@@ -243,7 +281,7 @@ static struct query_node *parse_operand(struct query_parser *parser, const char 
 
     bool has_vector = node != NULL && node->kind == QUERY_VECTOR_RANGE;
     while (accept_attributes(parser))
-        query_parse_attributes(parser, has_vector ? &node->vector : NULL);
+        query_parse_attributes(parser, node, has_vector ? &node->vector : NULL);
     return parser->has_failed ? NULL : node;
 }
 

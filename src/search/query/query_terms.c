@@ -1,4 +1,4 @@
-/* The clauses of a query on TEXT, TAG and NUMERIC fields.
+/* The clauses of a query on TEXT, TAG, NUMERIC and GEO fields.
  *
  * A parameter's value goes straight into a node and never reaches the lexer, so nothing in it can
  * act as syntax. */
@@ -30,6 +30,23 @@ bool query_term_follows(const struct query_parser *parser)
     return text_follows(&parser->lexer, lexer_peek(&parser->lexer, 0) == '*' ? 1 : 0);
 }
 
+/* Takes the `'...'` of a pattern. It keeps its backslashes, and may be just a parameter. */
+static bool read_pattern(struct query_parser *parser, struct term *term)
+{
+    struct lexer *lexer = &parser->lexer, name = *lexer;
+    if (lexer_accept(&name, "'$") && lexer_name(&name).size > 0 && lexer_accept(&name, "'")) {
+        lexer->at++;
+        parser_parameter(parser, &term->text);
+        lexer->at = name.at;
+    } else if (lexer_peek(lexer, 0) != '\'' || !lexer_quoted(lexer, &term->text)) {
+        return false;
+    }
+    term->match = MATCH_PATTERN;
+    if (term->text.size > SEARCH_PATTERN_SIZE_MAX)
+        parser_fail(parser, term->offset, "Pattern exceeds %d bytes", SEARCH_PATTERN_SIZE_MAX);
+    return true;
+}
+
 static bool read_term(struct query_parser *parser, struct term *term)
 {
     struct lexer *lexer = &parser->lexer;
@@ -44,16 +61,23 @@ static bool read_term(struct query_parser *parser, struct term *term)
         term->form = TERM_QUOTED;
         if (!lexer_quoted(lexer, &term->text)) parser_fail_syntax(parser);
     }
-    if (term->form == TERM_BARE && bytes_equal(term->text, BYTES("w")) &&
-        lexer_peek(lexer, 0) == '\'' && parser->rules != RULES_DIALECT_1 &&
-        lexer_quoted(lexer, &term->text))
-        parser_refuse(parser, term->offset, "patterns (w'...')");
+    if (term->form == TERM_BARE && bytes_equal(term->text, BYTES("w")) && !is_suffix &&
+        parser->rules != RULES_DIALECT_1 && read_pattern(parser, term))
+        return !parser->has_failed;
 
     if (lexer_accept(lexer, "*"))
         term->match = is_suffix ? MATCH_INFIX : MATCH_PREFIX;
     else
         term->match = is_suffix ? MATCH_SUFFIX : MATCH_EXACT;
     return !parser->has_failed;
+}
+
+static void unescape(struct query_parser *parser, const struct term *term, bool drops_all)
+{
+    if (term->match == MATCH_PATTERN)
+        buffer_append(&parser->unescaped, term->text);
+    else
+        lexer_unescape(term->text, drops_all, &parser->unescaped);
 }
 
 /* Returns the unescaped term in lower case, borrowed until the next term. */
@@ -128,35 +152,62 @@ static struct query_node *phrase(struct query_parser *parser, struct bytes text)
     return node;
 }
 
+static struct query_node *word_of_term(struct query_parser *parser, const struct term *term)
+{
+    buffer_clear(&parser->unescaped);
+    unescape(parser, term, term->form != TERM_PARAMETER);
+    struct bytes word = lowered(parser);
+    if (term->match == MATCH_EXACT) {
+        if (words_is_stop_word(parser->definition->language, word)) return NULL;
+        return stemmed_word(parser, word);
+    }
+    if (word.size == 0) return parser_node(parser, QUERY_NONE);
+    struct query_node *node = word_node(parser, word, parser->scope.fields);
+    if (node != NULL) node->match = term->match;
+    return node;
+}
+
 struct query_node *query_parse_term(struct query_parser *parser)
 {
     struct term term;
     if (!read_term(parser, &term)) return NULL;
-    if (term.text.size == 0) {
-        if (term.match == MATCH_EXACT) return empty_word(parser, term.offset);
-        return parser_node(parser, QUERY_NONE);
-    }
-    if (term.form == TERM_QUOTED && term.match == MATCH_EXACT) return phrase(parser, term.text);
-    if (term.form == TERM_BARE && bytes_is_word(term.text, "ismissing") &&
-        lexer_peek(&parser->lexer, 0) == '(')
-        return parser_refuse(parser, term.offset, "ismissing()");
+    if (term.match != MATCH_EXACT) return word_of_term(parser, &term);
+    if (term.text.size == 0) return empty_word(parser, term.offset);
+    return term.form == TERM_QUOTED ? phrase(parser, term.text) : word_of_term(parser, &term);
+}
 
-    buffer_clear(&parser->unescaped);
-    lexer_unescape(term.text, term.form != TERM_PARAMETER, &parser->unescaped);
-    struct bytes word = lowered(parser);
-    if (term.match == MATCH_EXACT) {
-        if (words_is_stop_word(parser->definition->language, word)) return NULL;
-        return stemmed_word(parser, word);
+struct query_node *query_parse_fuzzy(struct query_parser *parser)
+{
+    struct lexer *lexer = &parser->lexer;
+    uint8_t edit_count = 0;
+    while (edit_count < SEARCH_EDITS_MAX && lexer_accept(lexer, "%")) edit_count++;
+    struct term term = { .match = MATCH_FUZZY };
+    if (lexer_skip_space(lexer) == '$') {
+        term.form = TERM_PARAMETER;
+        parser_parameter(parser, &term.text);
+    } else if ((term.text = lexer_word(lexer)).size == 0) {
+        return parser_fail_syntax(parser);
     }
-    struct query_node *node = word_node(parser, word, parser->scope.fields);
-    if (node != NULL) node->match = term.match;
+    for (unsigned i = 0; i < edit_count; i++)
+        if (!parser_expect(parser, "%")) return NULL;
+    struct query_node *node = word_of_term(parser, &term);
+    if (node != NULL) node->edit_count = edit_count;
     return node;
+}
+
+bool query_slop_parse(struct bytes text, uint32_t *slop)
+{
+    uint64_t count = QUERY_ANY_SLOP;
+    if (!bytes_equal(text, BYTES("-1")) && !number_parse_unsigned(text, &count)) return false;
+    *slop = (uint32_t)MIN(count, QUERY_ANY_SLOP);
+    return true;
 }
 
 /* ---- Tags ---- */
 
 /* Reads the terms of one tag into `unescaped`, joined by single spaces. Terms that touch, as in
- * `user-1`, stay together. A star may stand only at the ends of the tag. */
+ * `user-1`, stay together. A star may stand only at the ends of the tag, and a pattern is a whole
+ * tag. */
 static enum term_match read_tag(struct query_parser *parser)
 {
     struct lexer *lexer = &parser->lexer;
@@ -168,7 +219,12 @@ static enum term_match read_tag(struct query_parser *parser)
         if (end > start && lexer_peek(lexer, 0) == '*') break;
         if (lexer->at > end) buffer_append_byte(&parser->unescaped, ' ');
         if (!read_term(parser, &term)) break;
-        lexer_unescape(term.text, false, &parser->unescaped);
+        unescape(parser, &term, false);
+        if (term.match == MATCH_PATTERN) {
+            if (end > start) parser_fail(parser, term.offset, "Syntax error: a pattern in a tag");
+            lexer_skip(lexer);
+            return MATCH_PATTERN;
+        }
         is_suffix |= term.match == MATCH_SUFFIX || term.match == MATCH_INFIX;
         is_prefix = term.match == MATCH_PREFIX || term.match == MATCH_INFIX;
         end = lexer->at;
@@ -308,5 +364,50 @@ struct query_node *query_parse_comparison(struct query_parser *parser,
     struct query_bound min = first == '<' ? (struct query_bound){ .value = -INFINITY } : bound;
     struct query_bound max = first == '>' ? (struct query_bound){ .value = INFINITY } : bound;
     struct query_node *range = query_range(parser, field, min, max);
-    return first == '!' ? parser_negate(parser, range) : range;
+    return first == '!' ? parser_wrap(parser, QUERY_NOT, range) : range;
+}
+
+/* ---- Circles ---- */
+
+struct query_node *query_circle(struct query_parser *parser, const struct search_field *field,
+                                const struct search_circle *circle)
+{
+    struct query_node *node = parser_node(parser, field != NULL ? QUERY_RADIUS : QUERY_NONE);
+    if (node == NULL || field == NULL) return node;
+    node->field = (uint32_t)(field - parser->definition->fields);
+    node->circle = memcpy(parser_alloc_zero(parser, sizeof(*circle)), circle, sizeof(*circle));
+    return node;
+}
+
+bool query_circle_follows(const struct query_parser *parser)
+{
+    struct lexer ahead = parser->lexer;
+    for (int i = 0; i < 4; i++) {
+        lexer_skip_space(&ahead);
+        size_t size = lexer_number(&ahead).size;
+        if (lexer_accept(&ahead, "$")) size += lexer_name(&ahead).size;
+        if (size == 0) return false;
+    }
+    return true;
+}
+
+struct query_node *query_parse_circle(struct query_parser *parser, const struct search_field *field)
+{
+    size_t offset = parser->lexer.at;
+    struct query_bound longitude, latitude, radius;
+    if (!read_number(parser, &longitude) || !read_number(parser, &latitude) ||
+        !read_number(parser, &radius))
+        return NULL;
+    struct bytes unit;
+    if (lexer_skip_space(&parser->lexer) == '$')
+        parser_parameter(parser, &unit);
+    else
+        unit = lexer_name(&parser->lexer);
+    if (!parser_expect(parser, "]")) return NULL;
+
+    struct search_circle circle;
+    struct geo_point center = { longitude.value, latitude.value };
+    const char *fault = search_circle_init(&circle, center, radius.value, unit);
+    if (fault != NULL) return parser_fail(parser, offset, "%s", fault);
+    return query_circle(parser, field, &circle);
 }

@@ -1,6 +1,7 @@
 /* The clauses of a query on VECTOR fields, and the attributes that may follow any clause. */
 #include "base/number.h"
 #include "search/query/parser.h"
+#include <math.h>
 
 /* A value in brackets or braces, written out or given by a parameter. */
 struct value {
@@ -131,37 +132,50 @@ static bool set_tuning(struct query_parser *parser, struct query_vector *vector,
     return true;
 }
 
-/* False: no clause of this kind has such an attribute. */
-static bool set_attribute(struct query_parser *parser, struct query_vector *vector,
-                          struct bytes name, struct value value)
+/* False: this is none of the attributes that any clause takes. */
+static bool set_common(struct query_parser *parser, struct query_node *node, struct bytes name,
+                       struct value value)
 {
     bool is_off = bytes_is_word(value.text, "false");
     if (bytes_is_word(name, "weight")) {
-        amount_of(parser, value);
+        node->weight = amount_of(parser, value);
+        if (isinf(node->weight)) fail_value(parser, value, "a finite number");
     } else if (bytes_is_word(name, "slop")) {
-        if (!bytes_is_word(value.text, "-1")) parser_refuse(parser, value.offset, "$slop");
+        if (!query_slop_parse(value.text, &node->proximity.slop))
+            fail_value(parser, value, "a count");
     } else if (bytes_is_word(name, "inorder")) {
-        if (!is_off) parser_refuse(parser, value.offset, "$inorder");
+        node->proximity.is_in_order = bytes_is_word(value.text, "true");
+        if (!is_off && !node->proximity.is_in_order) fail_value(parser, value, "true or false");
     } else if (bytes_is_word(name, "phonetic")) {
         if (!is_off) parser_refuse(parser, value.offset, "$phonetic");
-    } else if (vector != NULL && bytes_is_word(name, "YIELD_DISTANCE_AS")) {
-        name_distance_as(parser, vector, value);
     } else {
-        return vector != NULL && set_tuning(parser, vector, name, value);
+        return false;
     }
     return true;
 }
 
-void query_parse_attributes(struct query_parser *parser, struct query_vector *vector)
+/* False: a vector has no such attribute. */
+static bool set_for_vector(struct query_parser *parser, struct query_vector *vector,
+                           struct bytes name, struct value value)
+{
+    if (!bytes_is_word(name, "YIELD_DISTANCE_AS")) return set_tuning(parser, vector, name, value);
+    name_distance_as(parser, vector, value);
+    return true;
+}
+
+void query_parse_attributes(struct query_parser *parser, struct query_node *node,
+                            struct query_vector *vector)
 {
     struct lexer *lexer = &parser->lexer;
+    struct query_node dropped;
     while (lexer_skip_space(lexer) != '}') {
         size_t offset = lexer->at;
         if (!parser_expect(parser, "$")) return;
         struct bytes name = lexer_name(lexer);
         struct value value;
         if (!parser_expect(parser, ":") || !read_value(parser, &value)) return;
-        if (!set_attribute(parser, vector, name, value))
+        if (!set_common(parser, node != NULL ? node : &dropped, name, value) &&
+            (vector == NULL || !set_for_vector(parser, vector, name, value)))
             parser_fail(parser, offset, "Invalid attribute `%s`", search_shown(name).text);
         lexer_skip_space(lexer);
         if (!lexer_accept(lexer, ";")) break;
@@ -254,7 +268,7 @@ void query_parse_knn(struct query_parser *parser)
         return;
     lexer_skip_space(lexer);
     if (lexer_accept(lexer, "=>") && parser_expect(parser, "{"))
-        query_parse_attributes(parser, vector);
+        query_parse_attributes(parser, NULL, vector);
     if (vector->distance_name.size == 0) name_distance_by_default(parser, vector);
     parser->request->has_knn = true;
 }

@@ -5,7 +5,9 @@
 #include "search/query/parser.h"
 #include <stdlib.h>
 
-#define DEFAULT_LIMIT 10
+#define DEFAULT_LIMIT          10
+#define DEFAULT_FRAGMENT_COUNT 3
+#define DEFAULT_FRAGMENT_WORDS 20
 
 struct request_reader {
     struct arguments arguments;
@@ -15,13 +17,13 @@ struct request_reader {
     bool has_no_content;
     size_t sort_at; /* the place of SORTBY's field among the arguments; 0: there is none */
     struct node_list filters;
-    unsigned seen; /* a bit for each row of the table below */
+    struct search_marked_fields *marked; /* of the HIGHLIGHT or SUMMARIZE that came last */
+    unsigned seen;                       /* a bit for each row of the table below */
 };
 
 /* Each of these would change the rows or their order. */
 static const char *const refused_options[] = {
-    "WITHSCORES", "SCORER",    "EXPLAINSCORE", "WITHPAYLOADS", "PAYLOAD",     "EXPANDER", "SLOP",
-    "INORDER",    "HIGHLIGHT", "SUMMARIZE",    "GEOFILTER",    "NOSTOPWORDS", NULL,
+    "EXPLAINSCORE", "WITHPAYLOADS", "PAYLOAD", "EXPANDER", "NOSTOPWORDS", NULL,
 };
 /* The total is always exact, and shards are always checked. search_request_peek reads the rest. */
 static const char *const idle_options[] = {
@@ -88,6 +90,88 @@ static bool read_return(struct request_reader *reader)
     }
     drop_repeated_names(request);
     return true;
+}
+
+/* ---- HIGHLIGHT and SUMMARIZE, and the options that follow them ---- */
+
+static bool read_highlight(struct request_reader *reader)
+{
+    struct search_highlight *highlight = &reader->parser.request->highlight;
+    *highlight = (struct search_highlight){ .fields.is_wanted = true,
+                                            .open = BYTES("<b>"),
+                                            .close = BYTES("</b>") };
+    reader->marked = &highlight->fields;
+    return true;
+}
+
+static bool read_summarize(struct request_reader *reader)
+{
+    struct search_summary *summary = &reader->parser.request->summary;
+    *summary = (struct search_summary){ .fields.is_wanted = true,
+                                        .fragment_count = DEFAULT_FRAGMENT_COUNT,
+                                        .fragment_words = DEFAULT_FRAGMENT_WORDS,
+                                        .separator = BYTES("... ") };
+    reader->marked = &summary->fields;
+    return true;
+}
+
+/* Fails unless the option follows the one that it belongs to. */
+static bool check_follows(struct request_reader *reader, const char *keyword, bool follows)
+{
+    return follows || arguments_fail(&reader->arguments, "Unknown argument `%s`", keyword);
+}
+
+static bool read_marked_fields(struct request_reader *reader)
+{
+    struct search_marked_fields *fields = reader->marked;
+    const struct bytes *list;
+    if (!check_follows(reader, "FIELDS", fields != NULL && fields->names == NULL) ||
+        !read_list(reader, "FIELDS", SEARCH_FIELDS_MAX, &list, &fields->count))
+        return false;
+    fields->names = parser_alloc_zero(&reader->parser, fields->count * sizeof(*list));
+    for (size_t i = 0; i < fields->count; i++)
+        fields->names[i] = parser_keep(&reader->parser, list[i]);
+    return true;
+}
+
+static bool read_mark(struct request_reader *reader, const char *keyword, struct bytes *mark)
+{
+    if (!arguments_text(&reader->arguments, keyword, mark)) return false;
+    if (mark->size > SEARCH_MARK_SIZE_MAX) {
+        return arguments_fail(&reader->arguments, "Bad arguments for %s: it exceeds %d bytes",
+                              keyword, SEARCH_MARK_SIZE_MAX);
+    }
+    *mark = parser_keep(&reader->parser, *mark);
+    return true;
+}
+
+static bool read_tags(struct request_reader *reader)
+{
+    struct search_highlight *highlight = &reader->parser.request->highlight;
+    return check_follows(reader, "TAGS", highlight->fields.is_wanted) &&
+           read_mark(reader, "TAGS", &highlight->open) &&
+           read_mark(reader, "TAGS", &highlight->close);
+}
+
+static bool read_fragment_count(struct request_reader *reader)
+{
+    struct search_summary *summary = &reader->parser.request->summary;
+    return check_follows(reader, "FRAGS", summary->fields.is_wanted) &&
+           arguments_integer(&reader->arguments, "FRAGS", 0, UINT16_MAX, &summary->fragment_count);
+}
+
+static bool read_fragment_words(struct request_reader *reader)
+{
+    struct search_summary *summary = &reader->parser.request->summary;
+    return check_follows(reader, "LEN", summary->fields.is_wanted) &&
+           arguments_integer(&reader->arguments, "LEN", 0, UINT16_MAX, &summary->fragment_words);
+}
+
+static bool read_fragment_separator(struct request_reader *reader)
+{
+    struct search_summary *summary = &reader->parser.request->summary;
+    return check_follows(reader, "SEPARATOR", summary->fields.is_wanted) &&
+           read_mark(reader, "SEPARATOR", &summary->separator);
 }
 
 /* ---- The other options ---- */
@@ -172,6 +256,50 @@ static bool read_filter(struct request_reader *reader)
     return !reader->parser.has_failed;
 }
 
+static bool read_geo_filter(struct request_reader *reader)
+{
+    struct arguments *arguments = &reader->arguments;
+    struct bytes name, unit;
+    struct geo_point center;
+    double radius;
+    if (!arguments_text(arguments, "GEOFILTER", &name)) return false;
+    const struct search_field *field = find_field(reader, "GEOFILTER", name, FIELD_GEO);
+    if (field == NULL || !arguments_double(arguments, "GEOFILTER", &center.longitude) ||
+        !arguments_double(arguments, "GEOFILTER", &center.latitude) ||
+        !arguments_double(arguments, "GEOFILTER", &radius) ||
+        !arguments_text(arguments, "GEOFILTER", &unit))
+        return false;
+    struct search_circle circle;
+    const char *fault = search_circle_init(&circle, center, radius, unit);
+    if (fault != NULL) return arguments_fail(arguments, "%s", fault);
+    if (field->flags & FIELD_NOINDEX) field = NULL;
+    node_list_add(&reader->filters, query_circle(&reader->parser, field, &circle));
+    return !reader->parser.has_failed;
+}
+
+static bool read_slop(struct request_reader *reader)
+{
+    struct bytes text;
+    if (!arguments_text(&reader->arguments, "SLOP", &text)) return false;
+    if (query_slop_parse(text, &reader->parser.proximity.slop)) return true;
+    return arguments_fail(&reader->arguments, "Bad arguments for SLOP: `%s` is no count",
+                          search_shown(text).text);
+}
+
+static bool read_scorer(struct request_reader *reader)
+{
+    static const char *const names[] = { [SCORER_BM25STD] = "BM25STD", [SCORER_TFIDF] = "TFIDF" };
+    struct bytes name;
+    if (!arguments_text(&reader->arguments, "SCORER", &name)) return false;
+    for (size_t i = 0; i < COUNT_OF(names); i++) {
+        if (!bytes_equal(name, bytes_text(names[i]))) continue;
+        reader->parser.request->scorer = (enum search_scorer)i;
+        return true;
+    }
+    return arguments_fail(&reader->arguments, "No such scorer %s: Eir has BM25STD and TFIDF",
+                          search_shown(name).text);
+}
+
 static bool read_sort(struct request_reader *reader)
 {
     struct bytes name;
@@ -234,6 +362,16 @@ static const struct request_option {
     { "INKEYS", read_keys, COUNTED, false },
     { "INFIELDS", read_fields, COUNTED, false },
     { "LANGUAGE", read_language, 1, true },
+    { "GEOFILTER", read_geo_filter, 5, true },
+    { "SLOP", read_slop, 1, true },
+    { "SCORER", read_scorer, 1, true },
+    { "HIGHLIGHT", read_highlight, 0, false },
+    { "SUMMARIZE", read_summarize, 0, false },
+    { "FIELDS", read_marked_fields, COUNTED, true },
+    { "TAGS", read_tags, 2, false },
+    { "FRAGS", read_fragment_count, 1, false },
+    { "LEN", read_fragment_words, 1, false },
+    { "SEPARATOR", read_fragment_separator, 1, false },
 };
 
 /* Returns the option whose keyword is next, and reads that; or NULL. */
@@ -259,6 +397,10 @@ static bool read_option(struct request_reader *reader)
         reader->has_no_content = true;
     } else if (arguments_accept(arguments, "VERBATIM")) {
         reader->is_verbatim = true;
+    } else if (arguments_accept(arguments, "INORDER")) {
+        reader->parser.proximity.is_in_order = true;
+    } else if (arguments_accept(arguments, "WITHSCORES")) {
+        reader->parser.request->has_scores = true;
     } else if (arguments_accept(arguments, "WITHSORTKEYS")) {
         reader->parser.request->has_sort_keys = true;
     } else if (arguments_accept_any(arguments, idle_options) < 0) {
@@ -299,7 +441,7 @@ static bool resolve_sort(struct request_reader *reader)
         return true;
     reader->arguments.at = reader->sort_at + 1;
     return arguments_fail(&reader->arguments,
-                          "Property `%s` not loaded nor in schema as TEXT, TAG or NUMERIC",
+                          "Property `%s` not loaded nor in schema as TEXT, TAG, NUMERIC or GEO",
                           search_shown(name).text);
 }
 
@@ -318,18 +460,14 @@ static void collect_text_fields(struct query_parser *parser)
 static bool read_query(struct request_reader *reader, struct bytes text)
 {
     struct query_parser *parser = &reader->parser;
-    struct search_language *other = NULL;
-    if (reader->language != NULL && strcmp(reader->language, parser->definition->words.name) != 0)
-        other = words_language_create(&(struct language_options){ .name = reader->language });
     if (!reader->is_verbatim)
-        parser->stemmer = other != NULL ? other : parser->definition->language;
+        parser->stemmer = words_language_for_stems(parser->definition->language, reader->language);
     parser->lexer = (struct lexer){ .text = text.size > 0 ? text : BYTES_EMPTY,
                                     .language = parser->definition->language,
                                     .has_single_quotes = parser->rules == RULES_DIALECT_2 };
 
     node_list_add(&reader->filters, query_parse(parser));
     parser->request->query = parser_join(parser, QUERY_AND, reader->filters);
-    words_language_destroy(other);
     return !parser->has_failed;
 }
 
@@ -363,6 +501,7 @@ struct search_request *search_request_create(const struct search_definition *def
         .parser = { .definition = definition,
                     .request = request,
                     .error = error,
+                    .proximity.slop = QUERY_ANY_SLOP,
                     .rules = is_dialect_1 ? RULES_DIALECT_1 : RULES_BOTH },
     };
     bool is_read = read_request(&reader);

@@ -4,6 +4,7 @@
 #define EIR_SEARCH_QUERY_REQUEST_H
 
 #include "search/definition.h"
+#include "search/points.h"
 
 enum query_kind {
     QUERY_ALL,
@@ -16,9 +17,27 @@ enum query_kind {
     QUERY_TAG,
     QUERY_RANGE,
     QUERY_VECTOR_RANGE,
+    QUERY_OPTIONAL, /* matches all documents; its one child only adds to the score */
+    QUERY_MISSING,
+    QUERY_RADIUS,
 };
 
-enum term_match { MATCH_EXACT, MATCH_PREFIX, MATCH_SUFFIX, MATCH_INFIX };
+enum term_match {
+    MATCH_EXACT,
+    MATCH_PREFIX,
+    MATCH_SUFFIX,
+    MATCH_INFIX,
+    MATCH_PATTERN, /* the text has `*`, `?`, and backslashes that make a character literal */
+    MATCH_FUZZY,
+};
+
+#define QUERY_ANY_SLOP UINT32_MAX
+
+/* Where the words of an AND's operands must stand. */
+struct query_proximity {
+    uint32_t slop; /* how many other words may lie between the first and the last */
+    bool is_in_order;
+};
 
 /* A set of TEXT fields, by their text_index. */
 struct text_fields {
@@ -43,16 +62,26 @@ struct query_vector {
 struct query_node {
     enum query_kind kind;
     struct query_node *first_child, *next;
+    double weight;                    /* in the score */
+    struct query_proximity proximity; /* QUERY_AND */
     /* QUERY_WORD and QUERY_TAG: normalized as in the index. */
     struct bytes text;
     enum term_match match;
+    uint8_t edit_count; /* MATCH_FUZZY */
     /* QUERY_WORD: it also matches this among the stems, and among the words. Empty: no stems. */
     struct bytes stem;
     struct text_fields text_fields; /* QUERY_WORD and QUERY_PHRASE */
-    uint32_t field;                 /* QUERY_TAG and QUERY_RANGE */
+    uint32_t field;                 /* QUERY_TAG, QUERY_RANGE, QUERY_MISSING and QUERY_RADIUS */
     double min, max;            /* QUERY_RANGE, both included; `max` is a VECTOR_RANGE's radius */
     struct query_vector vector; /* QUERY_VECTOR_RANGE */
+    const struct search_circle *circle; /* QUERY_RADIUS */
 };
+
+static inline bool query_has_proximity(const struct query_node *node)
+{
+    return node->kind == QUERY_AND &&
+           (node->proximity.slop != QUERY_ANY_SLOP || node->proximity.is_in_order);
+}
 
 enum search_order {
     ORDER_BY_KEY, /* or nearest first, with KNN. Every order breaks its ties by key */
@@ -63,6 +92,26 @@ enum search_order {
 struct search_returned {
     struct bytes identifier; /* a field's name, a hash's field, a JSON path or a distance */
     struct bytes name;       /* in the reply */
+};
+
+enum search_scorer { SCORER_TFIDF, SCORER_BM25STD };
+
+/* The fields of a reply that HIGHLIGHT or SUMMARIZE applies to. */
+struct search_marked_fields {
+    bool is_wanted;      /* the request has the option */
+    struct bytes *names; /* none: all fields */
+    size_t count;
+};
+
+struct search_highlight {
+    struct search_marked_fields fields;
+    struct bytes open, close;
+};
+
+struct search_summary {
+    struct search_marked_fields fields;
+    uint64_t fragment_count, fragment_words;
+    struct bytes separator;
 };
 
 struct search_request {
@@ -78,6 +127,8 @@ struct search_request {
     uint32_t order_index; /* of the field, or into `distances` */
     bool is_descending;
     uint64_t offset, limit;
+    enum search_scorer scorer;
+    bool has_scores; /* WITHSCORES */
 
     bool has_keys; /* INKEYS */
     struct bytes *keys;
@@ -87,6 +138,8 @@ struct search_request {
     bool has_content;                 /* false with NOCONTENT or RETURN 0 */
     struct search_returned *returned; /* none: all fields */
     size_t returned_count;
+    struct search_highlight highlight;
+    struct search_summary summary;
     unsigned dialect;   /* 0: the client has named none */
     time_ms timeout_ms; /* -1: the client has named none */
 

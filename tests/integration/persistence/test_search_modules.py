@@ -135,10 +135,10 @@ class RedisFiles(Case):
     def test_a_server_starts_with_the_indexes_and_their_aliases(self):
         node = self.new_server()
         self.put(node, "dump.rdb", rdb_files.snapshot(
-            redis_record(redis_index("near", [field("g", 4)]), self.shop(23)), *KEYS))
+            redis_record(redis_index("near", [field("g", 32, 0)]), self.shop(23)), *KEYS))
         self.check_shop(node.start(), "current")
         self.assertEqual(names(node), [b"shop"])
-        self.assertRegex(node.log(), r'Dropped 1 stored definition .*"near".*GEO')
+        self.assertRegex(node.log(), r'Dropped 1 stored definition .*"near".*GEOSHAPE')
 
     def test_strings_that_unpack_to_too_much_are_given_up(self):
         packed = b"\0a" + b"\xe0\xff\0" * 4000  # in LZF, one byte and 4,000 repeats of 264
@@ -179,6 +179,7 @@ class RedisFiles(Case):
                   flags=0x1088, optional=(0, 0, 1, "rank", 0), score=0.5, language=9,
                   lists=listed([b"der", b"die"])),
             index("docs", [field("g", 8, 6, b"\0", identifier="$.g")], on="JSON"),
+            index("places", [field("p", 4, options=0x200)], optional=(0, 1, "l", 0, 0)),
             index("odd", [field("x", 64)]), index("after"), encoding=25))
         self.assertEqual(kept, {
             (0, "all"): "ON HASH LANGUAGE german SCORE 0.5 SCORE_FIELD rank STOPWORDS 2 der die "
@@ -186,6 +187,7 @@ class RedisFiles(Case):
                         "WEIGHT 2.5 NOSTEM WITHSUFFIXTRIE INDEXEMPTY INDEXMISSING SORTABLE UNF "
                         "NOINDEX g TAG SEPARATOR | CASESENSITIVE WITHSUFFIXTRIE INDEXEMPTY "
                         "SORTABLE",
+            (0, "places"): "ON HASH LANGUAGE_FIELD l SCHEMA p GEO INDEXMISSING",
             (0, "docs"): "ON JSON SCHEMA $.g AS g TAG"})
         self.check_reasons(reasons, filter="FILTER", payload="PAYLOAD_FIELD", brief="TEMPORARY",
                            similar="synonyms", sound="PHONETIC", tongue="LANGUAGE", small="INT8",
@@ -237,8 +239,8 @@ class Streams(Case):
         "FT._ALIASADDIFNX a i", "_FT._ALIASADDIFNX b i", "FT._ALIASADDIFNX c i",
         "FT._ALTERIFNX a SKIPINITIALSCAN SCHEMA ADD n AS m NUMERIC SORTABLE",
         "_FT._ALTERIFNX i SCHEMA ADD n AS m NUMERIC SORTABLE", "FT._ALIASDELIFX b",
-        "FT._CREATEIFNX near SCHEMA g GEO", "FT.ALIASUPDATE c near",
-        "FT._CREATEIFNX grown SCHEMA n NUMERIC", "FT._ALTERIFNX grown SCHEMA ADD g GEO",
+        "FT._CREATEIFNX near SCHEMA g GEOSHAPE", "FT.ALIASUPDATE c near",
+        "FT._CREATEIFNX grown SCHEMA n NUMERIC", "FT._ALTERIFNX grown SCHEMA ADD g GEOSHAPE",
         "FT._CREATEIFNX similar SCHEMA t TEXT", "FT.SYNUPDATE similar g car auto",
         "_FT._CREATEIFNX j SCHEMA n NUMERIC", "FT._ALIASADDIFNX k j", "MULTI", "DEL h:1",
         "_FT._DROPINDEXIFX k _FORCEKEEPDOCS", "EXEC", "FT._DROPINDEXIFX j _FORCEKEEPDOCS",
@@ -264,7 +266,7 @@ class Streams(Case):
         kept = {**self.REDIS_KEPT, (2, "far"): "ON HASH SCHEMA n NUMERIC"}
         listing, reasons = self.listed_in(path)
         self.assertEqual(listing, kept)
-        self.check_reasons(reasons, near="GEO", grown="GEO", similar="synonyms")
+        self.check_reasons(reasons, near="GEOSHAPE", grown="GEOSHAPE", similar="synonyms")
         self.assertIn("search index in database 1, also called a: FT.CREATE i ON HASH SCHEMA z TAG",
                       cli.run(eirtest.eir_check(), path, text=True, status=0).out)
         self.assertEqual(self.saved_by(node.start()), kept)

@@ -35,6 +35,8 @@ static void expect_stored(const struct search_definition *definition, const char
 /* The second column is a stored format: later releases must read each of these lines. */
 static const char *const stored[][2] = {
     { "i schema t text", "i ON HASH SCHEMA t TEXT" },
+    { "i language_field l SCHEMA p geo indexmissing sortable",
+      "i ON HASH LANGUAGE_FIELD l SCHEMA p GEO INDEXMISSING SORTABLE" },
     { "i PREFIX 0 LANGUAGE English SCORE 1.0 WITHOFFSETS SCHEMA t TEXT WEIGHT 1.0 NOSUFFIXTRIE g "
       "TAG SEPARATOR ,",
       "i ON HASH SCHEMA t TEXT g TAG" },
@@ -98,8 +100,7 @@ static const char *const refused[][2] = {
     { "i SCHEMA v VECTOR FLAT 2 TYPE INT8", "`INT8` is not supported" },
     { "i FILTER x SCHEMA t TEXT", "Unsupported argument `FILTER`" },
     { "i temporary 5 SCHEMA t TEXT", "Unsupported argument `TEMPORARY`" },
-    { "i LANGUAGE_FIELD x SCHEMA t TEXT", "Unsupported argument `LANGUAGE_FIELD`" },
-    { "i SCHEMA p GEO", "Unsupported argument `GEO`" },
+    { "i SCHEMA p GEOSHAPE", "Unsupported argument `GEOSHAPE`" },
     { "i SCHEMA t TEXT PHONETIC dm:en", "Unsupported argument `PHONETIC`" },
 };
 

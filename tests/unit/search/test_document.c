@@ -85,6 +85,7 @@ static const char *read_at(const struct entry *entry, time_ms wall_ms)
 }
 
 #define NOT_NUMBER "Field 'f' is not a number"
+#define NOT_POINT  "Field 'f' is no longitude and latitude on the map"
 #define TEXT(literal)                                                                              \
     {                                                                                              \
         literal, sizeof(literal) - 1                                                               \
@@ -98,6 +99,9 @@ static const struct {
     { "g TAG", TEXT("a"), "" },
     { "f TAG", TEXT(""), "0:;" },
     { "f AS a TEXT g TAG f AS b TAG f AS c NUMERIC", TEXT("12"), "0:12;2:12;3:12;" },
+    { "f GEO", TEXT("2.5, 48"), "0:2.5, 48;" },
+    { "f AS a TAG f GEO", TEXT("2"), NOT_POINT },
+    { "f GEO", TEXT("2,86"), NOT_POINT },
     { "f NUMERIC", TEXT("+.5e1"), "0:5;" },
     { "f NUMERIC", TEXT("-0"), "0:0;" },
     { "f NUMERIC", TEXT("-inf"), "0:-inf;" },
@@ -152,6 +156,9 @@ static const struct {
     { "$..a AS f NUMERIC", "[{\"a\":1.5},{\"a\":null},{\"a\":-2}]", "0:1.5;0:-2;" },
     { "$.a AS f TAG", "{\"a\":7}", MISFIT("a number", "TAG") },
     { "$ AS f TAG", "[\"a\",true]", "Field 'f' has a boolean among several tags" },
+    { "$ AS f GEO", "[\"1,2\",null,\"3 4\"]", "0:1,2;0:3 4;" },
+    { "$ AS f GEO", "[\"1,2\",\"\"]", NOT_POINT },
+    { "$ AS f GEO", "[1,2]", MISFIT("a number", "GEO") },
     { "$ AS f TEXT", "true", MISFIT("a boolean", "TEXT") },
     { "$ AS f TEXT", "{}", MISFIT("an object", "TEXT") },
     { "$ AS f NUMERIC", "\"7\"", MISFIT("a string", "NUMERIC") },

@@ -2,10 +2,12 @@
 #include "base/memory.h"
 #include "search/query/request.h"
 #include "spoken.h"
+#include <stdio.h>
 
 #define SCHEMA                                                                                     \
     "i SCHEMA t TEXT u TEXT NOSTEM INDEXEMPTY off TEXT NOINDEX g TAG c TAG CASESENSITIVE "         \
-    "INDEXEMPTY n NUMERIC a.b NUMERIC v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2"
+    "INDEXEMPTY n NUMERIC a.b NUMERIC v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2 "      \
+    "p GEO INDEXMISSING"
 /* Four letters are one finite float. */
 #define VECTOR "PARAMS 2 q abcd"
 #define D1     "VERBATIM DIALECT 1"
@@ -61,7 +63,9 @@ static void show_term(const struct query_node *node)
     if (node->kind == QUERY_WORD) buffer_append_text(&text, fields[node->text_fields.bits[0]]);
     buffer_append_text(&text, node->kind == QUERY_TAG ? "{" : "");
     if (node->match == MATCH_SUFFIX || node->match == MATCH_INFIX) buffer_append_text(&text, "..");
+    if (node->match == MATCH_PATTERN) buffer_append_text(&text, "w:");
     buffer_append(&text, node->text);
+    if (node->match == MATCH_FUZZY) buffer_printf(&text, "~%d", node->edit_count);
     if (node->match == MATCH_PREFIX || node->match == MATCH_INFIX) buffer_append_text(&text, "..");
     if (node->stem.size > 0) buffer_printf(&text, "/%.*s", (int)node->stem.size, node->stem.data);
     buffer_append_text(&text, node->kind == QUERY_TAG ? "}" : "");
@@ -69,15 +73,24 @@ static void show_term(const struct query_node *node)
 
 static void show(const struct query_node *node)
 {
-    static const char *const names[] = { "all", "none", "and", "or", "not", "phrase" };
+    static const char *const names[] = {
+        "all", "none", "and", "or", "not", "phrase", [QUERY_OPTIONAL] = "maybe", "missing"
+    };
     if (node->kind == QUERY_WORD || node->kind == QUERY_TAG)
         show_term(node);
     else if (node->kind == QUERY_RANGE)
         buffer_printf(&text, "[%.17g %.17g]", node->min, node->max);
     else if (node->kind == QUERY_VECTOR_RANGE)
         buffer_printf(&text, "within %g", node->max);
+    else if (node->kind == QUERY_RADIUS)
+        buffer_printf(&text, "%g m from %g %g", node->circle->shape.radius_m,
+                      node->circle->shape.center.longitude, node->circle->shape.center.latitude);
     else
         buffer_append_text(&text, names[node->kind]);
+    if (node->kind == QUERY_AND && node->proximity.slop != QUERY_ANY_SLOP)
+        buffer_printf(&text, "%u", node->proximity.slop);
+    if (node->kind == QUERY_AND && node->proximity.is_in_order) buffer_append_text(&text, ">");
+    if (node->weight != 1) buffer_printf(&text, "^%g", node->weight);
 
     for (const struct query_node *child = node->first_child; child != NULL; child = child->next) {
         buffer_append_text(&text, child == node->first_child ? "(" : ",");
@@ -114,8 +127,22 @@ static const char *const trees[][3] = {
     { "Xy* *xy *xy* the* \"x y\"*", "", "and(xy..,..xy,..xy..,the..,x y..)" },
     { "\"Walking the-dog\" \"runs\" \"the\"", "", "and(phrase(walking,dog),runs)" },
     { "@u:\"\"", D2, "u:" },
-    { "~x y", D2, "and(all,y)" },
-    { "(x)=>{$weight: 2; $inorder: false;} y", D2, "and(x,y)" },
+    { "~x y", D2, "and(maybe(x),y)" },
+    { "(x)=>{$weight: 2; $inorder: false;} y", D2, "and(x^2,y)" },
+    { "%Walking% %%the%% @t:%%% $p %%%", "PARAMS 2 p X*", "and(walking~1,the~2,t:x*~3)" },
+    { "%x%%y%", D1, "and(x~1,y~1)" },
+    { "w'X?\\**' w'$p' w'$p*' w''", "PARAMS 2 p y*", "and(w:x?\\**,w:y*,w:$p*,none)" },
+    { "@g:{ w'R?d *' | x} @c:{w'R*'}", D2, "and(or({w:r?d *},{x}),{w:R*})" },
+    { "w'x'", D1, "and(w,x)" },
+    { "x y", D2 " SLOP 2 INORDER", "and2>(x,y)" },
+    { "(x y)=>{$slop: -1; $inorder: true} z", D2 " SLOP 0", "and0(and>(x,y),z)" },
+    { "x y z*", D1 " SLOP 1", "and1(x,y,z..)" },
+    { "x ismissing(@p) -ISMISSING( @p )", D1, "and(x,missing,not(missing))" },
+    { "ismissing | ismissing(@oak)", "VERBATIM", "or(ismissing,none)" },
+    { "@p:[-2.5 48 3 KM] @p:[$a -$a $a $u]", "PARAMS 4 a 1 u mi",
+      "and(3000 m from -2.5 48,1609.34 m from 1 -1)" },
+    { "*", "GEOFILTER p 1 2 10 ft", "and(3.048 m from 1 2,all)" },
+    { "@n:[1 2 3 m] | @p:[1 2]", "", "or(none,none)" },
 
     { "@g : { Red   Oak | the | \"A|b\" | x\\-y | user-1 | d\\ r* | *e }", D2,
       "or({red oak},{the},{a|b},{x-y},{user-1},{d r..},{..e})" },
@@ -133,7 +160,7 @@ static const char *const trees[][3] = {
 
     { "@g:{x} @n:[1 2] =>[KNN 2 @v $q]", VECTOR, "and({x},[1 2])" },
     { "-@v:[vector_range 0.5 $q]", VECTOR, "not(within 0.5)" },
-    { "~@v:[VECTOR_RANGE 1 $q]=>{$yield_distance_as: d}", VECTOR, "or(within 1,all)" },
+    { "~@v:[VECTOR_RANGE 1 $q]=>{$yield_distance_as: d}", VECTOR, "maybe(within 1)" },
 
     { "@t:'x y' z", "VERBATIM", "and(and(t:x,t:y),z)" },
     { "@t:'x y' z", D1, "and(t:x,t:y,t:z)" },
@@ -153,7 +180,7 @@ static const char *const dialects[][3] = {
     { "@t:x @u:y", "and(t:x,u:y)", "and(t:x,u:y)" },
     { "@t:-x @u:y", "and(not(t:x),u:y)", "and(not(t:x),u:y)" },
     { "-x y", "not(and(x,y))", "and(not(x),y)" },
-    { "~x y", "all", "and(all,y)" },
+    { "~x y", "maybe(and(x,y))", "and(maybe(x),y)" },
     { "-x | y", "not(or(x,y))", "or(not(x),y)" },
     { "-@g:{x} @n:[0 7]", "not(and({x},[0 7]))", "and(not({x}),[0 7])" },
     { "@t:x y", "and(t:x,t:y)", "and(t:x,y)" },
@@ -198,14 +225,31 @@ static const char *const errors[][3] = {
     { "x=>{$oak: 1}", "", "Invalid attribute `oak` at offset 4" },
     { "x=>{$yield_distance_as: d}", "", "Invalid attribute" },
 
-    { "%x%", "", "fuzzy terms" },
-    { "w'x?'", "", "patterns" },
-    { "@g:{w'x?'}", D2, "patterns" },
-    { "ismissing(@g)", "", "ismissing" },
-    { "(x y)=>{$slop: 1}", "", "$slop" },
-    { "(x y)=>{$inorder: true}", "", "$inorder" },
-    { "x", "WITHSCORES", "Unsupported argument `WITHSCORES`" },
-    { "x", "slop 1", "Unsupported argument `SLOP`" },
+    { "%x", "", "Syntax error at offset 2" },
+    { "%%x% y", "", "Syntax error at offset 5" },
+    { "%%%%x%%%%", "", "Syntax error at offset 3" },
+    { "@g:{x w'y'}", D2, "a pattern in a tag" },
+    { "@g:{w'y' x}", D2, "Syntax error at offset 9" },
+    { "w'$p'", "", "No such parameter `p`" },
+    { "ismissing(@g)", "", "INDEXMISSING" },
+    { "ismissing(@oak)", D2, "Unknown field `oak`" },
+    { "ismissing(p)", "", "Syntax error at offset 10" },
+    { "(x y)=>{$slop: -2}", "", "expected a count" },
+    { "(x y)=>{$inorder: yes}", "", "true or false" },
+    { "x=>{$weight: inf}", "", "finite" },
+    { "x=>{$phonetic: true}", "", "$phonetic" },
+    { "@p:[1 2 3 yd]", "", "Invalid GeoFilter unit" },
+    { "@p:[1 86 3 m]", "", "Invalid GeoFilter lat/lon" },
+    { "@p:[1 2 0 m]", "", "Invalid GeoFilter radius" },
+    { "@n:[1 2 3 m]", D2, "Expected a GEO field" },
+    { "*", "GEOFILTER n 1 2 3 m", "`n` is no GEO field" },
+    { "*", "GEOFILTER p 181 2 3 m", "Invalid GeoFilter lat/lon" },
+    { "x", "slop x", "`x` is no count" },
+    { "x", "SCORER bm25std", "No such scorer bm25std" },
+    { "x", "FIELDS 1 t", "Unknown argument `FIELDS`" },
+    { "x", "HIGHLIGHT FRAGS 1", "Unknown argument `FRAGS`" },
+    { "x", "SUMMARIZE TAGS a b", "Unknown argument `TAGS`" },
+    { "x", "WITHPAYLOADS", "Unsupported argument `WITHPAYLOADS`" },
 
     { "*=>[KNN 1 @v $q]", "PARAMS 2 q abc", "blob size (3)" },
     { "*=>[KNN 1 @v $q]", "PARAMS 2 q \xff\xff\xff\xff", "NaN" },
@@ -262,6 +306,19 @@ TEST(a_request_owns_its_options)
     ck_assert(request->is_descending && request->offset == 3 && request->limit == 4);
     ck_assert(request->key_count == 2 && bytes_equal(request->keys[1], BYTES("l")));
     ck_assert(request->timeout_ms == 7 && request->dialect == 3 && request->has_sort_keys);
+}
+
+TEST(highlight_and_summarize_each_have_their_own_fields)
+{
+    parse("x",
+          "SUMMARIZE FIELDS 2 t u LEN 5 HIGHLIGHT TAGS [ ] FIELDS 1 u WITHSCORES SCORER TFIDF");
+    const struct search_summary *summary = &request->summary;
+    const struct search_highlight *highlight = &request->highlight;
+    ck_assert(summary->fields.is_wanted && summary->fields.count == 2);
+    ck_assert(summary->fragment_count == 3 && summary->fragment_words == 5);
+    ck_assert(highlight->fields.count == 1 && bytes_equal(highlight->fields.names[0], BYTES("u")));
+    ck_assert(bytes_equal(highlight->close, BYTES("]")));
+    ck_assert(request->has_scores && request->scorer == SCORER_TFIDF);
 }
 
 TEST(the_distance_of_knn_comes_first)
@@ -323,6 +380,15 @@ TEST(size_nodes_and_vectors_are_limited)
     expect_error(repeated(range, SEARCH_QUERY_VECTORS_MAX, range, ""), BYTES(VECTOR), "vectors");
 }
 
+TEST(a_pattern_is_limited)
+{
+    char query[SEARCH_PATTERN_SIZE_MAX + 8];
+    snprintf(query, sizeof(query), "w'%0*d'", SEARCH_PATTERN_SIZE_MAX, 0);
+    parse(query, "");
+    snprintf(query, sizeof(query), "w'%0*d'", SEARCH_PATTERN_SIZE_MAX + 1, 0);
+    expect_error(bytes_text(query), BYTES(""), "Pattern exceeds");
+}
+
 TEST(a_parameter_counts_each_time_that_it_is_named)
 {
     struct buffer options = { 0 };
@@ -353,6 +419,7 @@ TEST(peeking_takes_no_value_for_an_option)
         { "SOMESHARDS", -1, false },
         { "* RETURN 3 SOMESHARDS TIMEOUT 5", -1, false },
         { "* PARAMS 2 TIMEOUT 5 SORTBY SOMESHARDS", -1, false },
+        { "* HIGHLIGHT TAGS TIMEOUT 5 SUMMARIZE SEPARATOR SOMESHARDS", -1, false },
         { "* INKEYS 9 SOMESHARDS", -1, false },
     };
     for (size_t i = 0; i < COUNT_OF(rows); i++) {

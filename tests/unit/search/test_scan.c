@@ -257,6 +257,7 @@ static struct query_node *random_node(struct model_scan *scan, int depth)
     bool is_leaf = depth == 0 || scan->node_count > 200 || below(3) == 0;
     *node = (struct query_node){ .kind = kinds[is_leaf ? below(10) : 10 + below(4)] };
     node->text_fields.bits[0] = below(2) ? 7 : 1 + (uint64_t)below(7);
+    node->proximity.slop = QUERY_ANY_SLOP;
     if (node->kind == QUERY_WORD || node->kind == QUERY_TAG) {
         choose_term(node);
     } else if (node->kind == QUERY_RANGE) {

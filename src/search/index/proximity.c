@@ -1,0 +1,122 @@
+/* A window slides over the positions of a document, until each operand has a word in it.
+ *
+ * The iterators that match an operand leave a document as soon as they have found it. So the terms
+ * here have cursors of their own, which are moved only for documents that the whole AND matches. No
+ * cursor goes back, and no positions are copied. */
+#include "search/index/proximity.h"
+
+static bool is_below(struct posting a, struct posting b)
+{
+    return a.id < b.id || (a.id == b.id && a.place < b.place);
+}
+
+static struct posting posting_of(const struct search_iterator *term)
+{
+    return term->term.cursor.posting;
+}
+
+/* The terms of an operand are a heap by their postings, so this is its next one. */
+static struct posting first_of(const struct search_iterator *operand)
+{
+    return posting_of(operand->group.children[0]);
+}
+
+static void sink_first_term(struct search_iterator *operand, int64_t *work)
+{
+    struct search_iterator **heap = operand->group.children, *sinking = heap[0];
+    size_t at = 0, count = operand->group.count;
+    for (size_t child; (child = 2 * at + 1) < count; at = child, --*work) {
+        if (child + 1 < count && is_below(posting_of(heap[child + 1]), posting_of(heap[child])))
+            child++;
+        if (!is_below(posting_of(heap[child]), posting_of(sinking))) break;
+        heap[at] = heap[child];
+    }
+    heap[at] = sinking;
+}
+
+/* Moves to the operand's first word from this position on, or beyond the document. False: the work
+ * is used up, and the operand has not left the document. */
+static bool seek_operand(struct iterator_context *context, struct search_iterator *operand,
+                         uint64_t id, uint64_t position)
+{
+    struct posting target = { id, position << context->index->field_bits };
+    for (bool has_moved = false;; has_moved = true) {
+        struct search_iterator *term = operand->group.children[0];
+        struct posting found = posting_of(term);
+        if (!is_below(found, target)) {
+            if (found.id != id || iterator_is_in_fields(context, term->term.fields, found.place))
+                return true;
+            target.place = found.place + 1;
+        }
+        if (has_moved && *context->work <= 0) return false;
+        postings_seek(&term->term.cursor, target, context->index->version, context->work);
+        sink_first_term(operand, context->work);
+        *context->work -= 1;
+        target.place = position << context->index->field_bits;
+    }
+}
+
+static bool count_operands(struct iterator_context *context, struct search_iterator *near,
+                           uint64_t id)
+{
+    while (near->group.at < near->group.count) {
+        struct search_iterator *operand = near->group.children[near->group.at];
+        if (!seek_operand(context, operand, id, 0)) return false;
+        near->group.window->operand_count += first_of(operand).id == id;
+        near->group.at++;
+        if (--*context->work <= 0) return false;
+    }
+    near->group.at = 0;
+    near->group.window->has_counted = true;
+    return true;
+}
+
+/* Takes the position at which the next operand was found. If that lies beyond the window, the
+ * window moves just far enough, and the operands are tried again. */
+static void take_position(struct search_iterator *near, uint64_t position)
+{
+    struct proximity_window *window = near->group.window;
+    struct query_proximity proximity = near->node->proximity;
+    /* In order, the window must also have room for the operands that are still to come. */
+    uint64_t before = proximity.is_in_order ? window->fit_count : window->operand_count - 1;
+    uint64_t reach = before + proximity.slop;
+    if (proximity.is_in_order && window->fit_count == 0) window->start = position;
+    if (position - window->start <= reach) {
+        window->fit_count++;
+        window->from = proximity.is_in_order ? position + 1 : window->start;
+        near->group.at++;
+    } else {
+        window->from = window->start = position - reach;
+        window->fit_count = near->group.at = 0;
+    }
+}
+
+static enum iterator_answer slide(struct iterator_context *context, struct search_iterator *near,
+                                  uint64_t id)
+{
+    struct proximity_window *window = near->group.window;
+    while (window->fit_count < window->operand_count) {
+        struct search_iterator *operand = near->group.children[near->group.at];
+        if (first_of(operand).id > id) {
+            near->group.at++;
+        } else {
+            if (!seek_operand(context, operand, id, window->from)) return ANSWER_OPEN;
+            if (first_of(operand).id > id) return ANSWER_NO;
+            take_position(near, first_of(operand).place >> context->index->field_bits);
+        }
+        if (--*context->work <= 0) return ANSWER_OPEN;
+    }
+    return ANSWER_YES;
+}
+
+enum iterator_answer proximity_ask(struct iterator_context *context, struct search_iterator *near,
+                                   uint64_t id)
+{
+    if (!near->group.window->has_counted && !count_operands(context, near, id)) return ANSWER_OPEN;
+    enum iterator_answer answer = slide(context, near, id);
+    if (answer == ANSWER_OPEN) return answer;
+    *near->group.window = (struct proximity_window){ 0 };
+    near->group.at = 0;
+    near->next = id + 1;
+    return answer;
+}
