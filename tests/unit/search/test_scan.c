@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "search/index/scan.h"
 #include "types/hash.h"
+#include <fnmatch.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,24 +14,26 @@
 #define SLOTS      4
 #define TEXT_COUNT 3
 #define SCHEMA                                                                                     \
-    "i SCHEMA t TEXT u TEXT NOSTEM w TEXT g TAG n NUMERIC m NUMERIC "                              \
-    "v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2"
-enum { TAG_FIELD = TEXT_COUNT, N_FIELD, M_FIELD, VECTOR_FIELD };
+    "SCHEMA t TEXT u TEXT NOSTEM w TEXT g TAG INDEXMISSING n NUMERIC INDEXMISSING m NUMERIC "      \
+    "v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 p GEO"
+enum { TAG_FIELD = TEXT_COUNT, N_FIELD, M_FIELD, VECTOR_FIELD, POINT_FIELD };
 
 /* These are followed by numbered ones, which are rare, so that terms come and go. */
 static const char *const common_words[] = { "run",   "runs",   "running", "runner", "fly",
                                             "flies", "flying", "red",     "bored" };
 #define VOCABULARY 60
-static char words[VOCABULARY][24], stems[VOCABULARY][24];
+/* A word has an English and a German stem. */
+static char words[VOCABULARY][24], stems[2][VOCABULARY][24];
 
 struct model_doc {
-    bool exists, has_vector;
+    bool exists, has_vector, has_point, is_german;
     uint64_t written; /* the count of writes at its last one */
     time_ms expiry_ms;
     uint8_t words[WORDS_MAX], fields[WORDS_MAX], tags[2];
     size_t word_count, tag_count;
     double numbers[2]; /* NaN: none */
     float vector[2];
+    struct geo_point point;
 };
 
 struct model_row {
@@ -44,11 +47,12 @@ struct model_scan {
     struct search_request request;
     struct query_node nodes[400];
     size_t node_count;
+    struct search_circle circle;
     struct bytes keys[40];
     const struct query_vector *distances[1];
     float vector[2];
     uint8_t slots[SLOT_COUNT / 8];
-    bool has_slots;
+    bool has_slots, favors_words;
     uint64_t written;
     struct model_row rows[KEYS_MAX];
     size_t row_count;
@@ -75,11 +79,13 @@ static int random_word(void)
     return below(below(4) == 0 ? VOCABULARY : (int)COUNT_OF(common_words));
 }
 
-static void set_up(void)
+static void set_up(bool has_language_field)
 {
     struct bytes argv[40];
+    struct bytes rest =
+        bytes_text(has_language_field ? "i LANGUAGE_FIELD other " SCHEMA : "i " SCHEMA);
     size_t argc = 0;
-    for (struct bytes rest = BYTES(SCHEMA); bytes_next_part(&rest, ' ', &argv[argc]);) argc++;
+    while (bytes_next_part(&rest, ' ', &argv[argc])) argc++;
     definition = search_definition_create(argv, argc, &(struct search_error){ 0 });
     keyspace = keyspace_create(
         &(struct keyspace_options){ .database_count = 1, .values = value_rules_preset });
@@ -89,7 +95,11 @@ static void set_up(void)
             snprintf(words[i], sizeof(words[i]), "%s", common_words[i]);
         else
             snprintf(words[i], sizeof(words[i]), "%s%zu", i % 2 ? "ru" : "longerthan8", i);
-        bytes_to_text(words_stem(definition->language, bytes_text(words[i])), stems[i], 24);
+        for (size_t is_german = 0; is_german < 2; is_german++) {
+            struct search_language *language =
+                words_language_for_stems(definition->language, is_german ? "german" : NULL);
+            bytes_to_text(words_stem(language, bytes_text(words[i])), stems[is_german][i], 24);
+        }
     }
     for (int i = 0; i < KEYS_MAX; i++) snprintf(names[i], sizeof(names[i]), "k%d", i);
     memset(docs, 0, sizeof(docs));
@@ -105,7 +115,7 @@ static void tear_down(void)
     search_document_fini(&document);
 }
 
-TEST_FIXTURE(set_up, tear_down);
+TEST_FIXTURE(NULL, tear_down);
 
 /* ---- Writes ---- */
 
@@ -124,7 +134,8 @@ static void store(int key)
 {
     struct model_doc *doc = &docs[key];
     struct hash *hash = hash_create();
-    hash_put(&hash, &value_rules_preset, BYTES("other"), BYTES("x"), 0, HASH_EXPIRY_NONE);
+    hash_put(&hash, &value_rules_preset, BYTES("other"),
+             bytes_text(doc->is_german ? "German" : "x"), 0, HASH_EXPIRY_NONE);
     for (size_t field = 0; field < TEXT_COUNT; field++) {
         struct buffer text = { 0 };
         for (size_t i = 0; i < doc->word_count; i++)
@@ -139,6 +150,8 @@ static void store(int key)
         snprintf(text, sizeof(text), "%g", doc->numbers[i]);
         if (!isnan(doc->numbers[i])) put_field(&hash, N_FIELD + i, bytes_text(text));
     }
+    snprintf(text, sizeof(text), "%g,%g", doc->point.longitude, doc->point.latitude);
+    if (doc->has_point) put_field(&hash, POINT_FIELD, bytes_text(text));
     if (doc->has_vector) put_field(&hash, VECTOR_FIELD, bytes_of(doc->vector, sizeof(doc->vector)));
 
     struct key name = keyspace_key(keyspace, 0, bytes_text(names[key]));
@@ -155,6 +168,14 @@ static void store(int key)
 static double random_number(void)
 {
     return below(30) == 0 ? (below(2) ? INFINITY : -INFINITY) : (below(200) - 100) / 4.0;
+}
+
+/* Half of the points crowd on both sides of the date line. */
+static struct geo_point random_point(void)
+{
+    if (below(2)) return (struct geo_point){ below(361) - 180, below(171) - 85 };
+    return (struct geo_point){ (below(2) ? 1 : -1) * (180 - below(16) / 4.0),
+                               70 + below(16) / 4.0 };
 }
 
 static void write_doc(int key)
@@ -177,9 +198,12 @@ static void write_doc(int key)
         for (size_t i = 0; i < 2; i++) doc->tags[i] = (uint8_t)random_word();
     }
     if (change == 0) {
+        doc->has_point = below(6) > 0;
+        doc->point = random_point();
         doc->has_vector = below(6) > 0;
         for (size_t i = 0; i < 2; i++) doc->vector[i] = (float)below(8);
     }
+    if (below(4) == 0) doc->is_german = below(2);
     store(key);
 }
 
@@ -232,32 +256,45 @@ static void add_children(struct model_scan *scan, struct query_node *node, int c
     }
 }
 
+static void choose_pattern(struct query_node *node)
+{
+    static const char *const patterns[] = { "r*",   "?u*s",  "*n?n*", "fl??",
+                                            "*8*2", "r\\u?", "*",     "???" };
+    node->text = bytes_text(patterns[below(COUNT_OF(patterns))]);
+}
+
 static void choose_term(struct query_node *node)
 {
     int word = random_word();
     node->field = TAG_FIELD;
     node->text = bytes_text(words[word]);
-    node->match = below(3) == 0 ? (enum term_match)(1 + below(3)) : MATCH_EXACT;
+    node->match = below(3) == 0 ? (enum term_match)(1 + below(5)) : MATCH_EXACT;
+    if (node->match == MATCH_PATTERN) choose_pattern(node);
+    if (node->match == MATCH_FUZZY) node->edit_count = (uint8_t)(1 + below(SEARCH_EDITS_MAX));
     if (node->match == MATCH_SUFFIX || node->match == MATCH_INFIX)
         node->text = bytes_from(node->text, (size_t)below((int)node->text.size));
     if (node->match == MATCH_PREFIX || node->match == MATCH_INFIX)
         node->text.size -= (size_t)below((int)node->text.size);
     if (node->kind == QUERY_WORD && node->match == MATCH_EXACT && below(4) > 0)
-        node->stem = bytes_text(stems[word]);
+        node->stem = bytes_text(stems[below(4) == 0][word]);
 }
 
 static struct query_node *random_node(struct model_scan *scan, int depth)
 {
     static const enum query_kind kinds[] = {
-        QUERY_ALL, QUERY_NONE,  QUERY_PHRASE, QUERY_WORD,  QUERY_WORD,
-        QUERY_TAG, QUERY_RANGE, QUERY_RANGE,  QUERY_RANGE, QUERY_VECTOR_RANGE,
-        QUERY_AND, QUERY_AND,   QUERY_OR,     QUERY_NOT,
+        QUERY_ALL,     QUERY_NONE,   QUERY_PHRASE, QUERY_WORD,         QUERY_WORD,     QUERY_TAG,
+        QUERY_RANGE,   QUERY_RANGE,  QUERY_RANGE,  QUERY_VECTOR_RANGE, QUERY_WORD,     QUERY_WORD,
+        QUERY_MISSING, QUERY_RADIUS, QUERY_AND,    QUERY_AND,          QUERY_AND,      QUERY_AND,
+        QUERY_OR,      QUERY_OR,     QUERY_NOT,    QUERY_NOT,          QUERY_OPTIONAL,
     };
     struct query_node *node = &scan->nodes[scan->node_count++];
     bool is_leaf = depth == 0 || scan->node_count > 200 || below(3) == 0;
-    *node = (struct query_node){ .kind = kinds[is_leaf ? below(10) : 10 + below(4)] };
+    *node = (struct query_node){ .kind = kinds[is_leaf ? below(14) : 14 + below(9)], .weight = 1 };
+    /* A slop seldom decides unless most operands are words. */
+    if (is_leaf && scan->favors_words && below(5) > 0) node->kind = QUERY_WORD;
     node->text_fields.bits[0] = below(2) ? 7 : 1 + (uint64_t)below(7);
-    node->proximity.slop = QUERY_ANY_SLOP;
+    node->proximity.slop = below(2) ? QUERY_ANY_SLOP : (uint32_t)below(3);
+    node->proximity.is_in_order = below(3) == 0;
     if (node->kind == QUERY_WORD || node->kind == QUERY_TAG) {
         choose_term(node);
     } else if (node->kind == QUERY_RANGE) {
@@ -267,7 +304,12 @@ static struct query_node *random_node(struct model_scan *scan, int depth)
     } else if (node->kind == QUERY_VECTOR_RANGE) {
         node->vector = scan->request.knn;
         node->max = below(40);
-    } else if (node->kind == QUERY_NOT) {
+    } else if (node->kind == QUERY_MISSING) {
+        node->field = TAG_FIELD + (uint32_t)below(2);
+    } else if (node->kind == QUERY_RADIUS) {
+        node->field = POINT_FIELD;
+        node->circle = &scan->circle;
+    } else if (node->kind == QUERY_NOT || node->kind == QUERY_OPTIONAL) {
         add_children(scan, node, 1, depth);
     } else if (node->kind != QUERY_ALL && node->kind != QUERY_NONE) {
         add_children(scan, node, 2 + below(below(10) == 0 ? 10 : 2), depth);
@@ -291,6 +333,8 @@ static void choose_request(struct model_scan *scan)
         .distances = scan->distances,
     };
     scan->node_count = 0;
+    scan->favors_words = below(3) == 0;
+    search_circle_init(&scan->circle, random_point(), 30 << below(10), BYTES("km"));
     request->query = random_node(scan, below(4));
     for (size_t i = 0; i < request->key_count; i++)
         scan->keys[i] = bytes_text(names[below(key_count)]);
@@ -305,8 +349,25 @@ static void choose_request(struct model_scan *scan)
 
 /* ---- The model's answers ---- */
 
+static size_t edit_distance(const char *a, const char *b)
+{
+    size_t row[24], size = strlen(b);
+    for (size_t j = 0; j <= size; j++) row[j] = j;
+    for (; *a != 0; a++) {
+        size_t diagonal = row[0]++;
+        for (size_t j = 1; j <= size; j++) {
+            size_t replaced = diagonal + (*a != b[j - 1]);
+            diagonal = row[j];
+            row[j] = MIN(replaced, MIN(row[j], row[j - 1]) + 1);
+        }
+    }
+    return row[size];
+}
+
 static bool text_matches(const struct query_node *node, const char *word)
 {
+    if (node->match == MATCH_PATTERN) return fnmatch(node->text.data, word, 0) == 0;
+    if (node->match == MATCH_FUZZY) return edit_distance(node->text.data, word) <= node->edit_count;
     size_t size = strlen(word), sought = node->text.size;
     for (size_t at = 0; at + sought <= size; at++) {
         bool may_begin = at == 0 || node->match == MATCH_SUFFIX || node->match == MATCH_INFIX;
@@ -327,10 +388,55 @@ static bool matches_at(const struct query_node *node, const struct model_doc *do
         return true;
     }
     const char *word = words[doc->words[at]];
+    const char *stem = stems[doc->is_german && definition->language_field.size > 0][doc->words[at]];
     bool is_stemmed = doc->fields[at] != 1 && strlen(word) >= WORDS_STEMMED_SIZE_MIN;
     return (node->text_fields.bits[0] >> doc->fields[at] & 1) &&
            (text_matches(node, word) || bytes_equal(node->stem, bytes_text(word)) ||
-            (is_stemmed && bytes_equal(node->stem, bytes_text(stems[doc->words[at]]))));
+            (is_stemmed && bytes_equal(node->stem, bytes_text(stem))));
+}
+
+/* Whether a word that the clause seeks stands at this position. */
+static bool has_word_at(const struct query_node *node, const struct model_doc *doc, size_t at)
+{
+    if (node->kind == QUERY_WORD) return matches_at(node, doc, at);
+    if (node->kind == QUERY_NOT || node->kind == QUERY_OPTIONAL) return false;
+    for (const struct query_node *child = node->first_child; child; child = child->next) {
+        struct query_node word = *child;
+        if (node->kind == QUERY_PHRASE) word.text_fields = node->text_fields;
+        if (has_word_at(&word, doc, at)) return true;
+    }
+    return false;
+}
+
+/* Returns the first position from `at` on that has a word of the clause, or the count of words. */
+static size_t find_word(const struct query_node *node, const struct model_doc *doc, size_t at)
+{
+    while (at < doc->word_count && !has_word_at(node, doc, at)) at++;
+    return at;
+}
+
+/* Tries each position as the first, and takes the earliest word of each operand after it. */
+static bool is_near(const struct query_node *node, const struct model_doc *doc)
+{
+    if (!query_has_proximity(node) || doc->word_count == 0) return true;
+    for (size_t start = 0; start < doc->word_count; start++) {
+        size_t count = 0, end = start;
+        for (const struct query_node *child = node->first_child; child; child = child->next) {
+            if (find_word(child, doc, 0) == doc->word_count) continue;
+            size_t at = find_word(child, doc, node->proximity.is_in_order ? end : start);
+            if (at == doc->word_count) return false;
+            end = MAX(end, at + 1);
+            count++;
+        }
+        if (end - start <= count + node->proximity.slop) return true;
+    }
+    return false;
+}
+
+static bool is_within(const struct search_circle *circle, struct geo_point point)
+{
+    point = geo_point_of(search_point_number(point));
+    return geo_distance(circle->shape.center, point) <= circle->shape.radius_m;
 }
 
 static double distance_of(const struct model_scan *scan, const struct model_doc *doc)
@@ -344,7 +450,11 @@ static bool node_matches(const struct model_scan *scan, const struct query_node 
 {
     size_t count = 0, true_count = 0;
     switch (node->kind) {
-    case QUERY_ALL: return true;
+    case QUERY_ALL:
+    case QUERY_OPTIONAL: return true;
+    case QUERY_MISSING:
+        return node->field == TAG_FIELD ? doc->tag_count == 0 : isnan(doc->numbers[0]);
+    case QUERY_RADIUS: return doc->has_point && is_within(node->circle, doc->point);
     case QUERY_NONE: return false;
     case QUERY_VECTOR_RANGE: return distance_of(scan, doc) <= node->max;
     case QUERY_RANGE:
@@ -363,8 +473,8 @@ static bool node_matches(const struct model_scan *scan, const struct query_node 
             count++;
             true_count += node_matches(scan, child, doc);
         }
-        return node->kind == QUERY_OR ? true_count > 0
-                                      : true_count == (node->kind == QUERY_AND ? count : 0);
+        if (node->kind == QUERY_AND) return true_count == count && is_near(node, doc);
+        return (true_count > 0) == (node->kind == QUERY_OR);
     }
 }
 
@@ -512,6 +622,7 @@ static void step(struct model_scan *scan, int work_max)
 TEST_LOOP(scans_agree_with_a_naive_model_whatever_happens_between_their_steps, 0, 12)
 {
     static struct model_scan scans[3];
+    set_up(_i % 3 == 0);
     prng_init(&prng, (uint64_t)_i);
     key_count = (int[]){ 12, 60, 200, KEYS_MAX }[_i % 4];
     int work_max = (int[]){ 3, 40, 1000 }[_i / 4] * (1 + key_count / 100);
