@@ -3,6 +3,7 @@
  * A client chooses an index's name, so INFO shows only sums. FT.INFO has the rest. */
 #include "admin/info.h"
 
+#include "node/search/graph_cache_file.h"
 #include "node/search/search.h"
 #include "search/catalog.h"
 #include <stdio.h>
@@ -77,6 +78,19 @@ void info_search(struct node *node, struct info_sink *sink)
           COUNTER("eir_search_queries_total", "Queries of all indexes") },
         { "eir_search_failures", INT(stats.failure_count),
           COUNTER("eir_search_failures_total", "Times that any index could not take a key") },
+        { "eir_search_vectors_unlinked", INT(stats.index.graphs.unlinked_count),
+          GAUGE("eir_search_vectors_unlinked",
+                "Vectors of HNSW fields that are not in a graph, and that queries scan") },
+        { "eir_search_graph_nodes", INT(stats.index.graphs.node_count),
+          GAUGE("eir_search_graph_nodes", "Nodes of all graphs, with those of deleted vectors") },
+        { "eir_search_graph_work_pending", INT(graph_cache_file_has_work(node)),
+          GAUGE("eir_search_graph_work_pending",
+                "1 until all graphs are built and repaired, and their cache file is written") },
+        { "eir_search_graph_searches", INT(stats.index.graphs.search_count),
+          COUNTER("eir_search_graph_searches_total", "Times that a query has searched a graph") },
+        { "eir_search_graph_cached_vectors", INT(stats.index.graphs.cached_count),
+          COUNTER("eir_search_graph_cached_vectors_total",
+                  "Vectors that were found in the cache file, and not linked again") },
     };
     info_add(sink, rows, COUNT_OF(rows));
     for (size_t i = 0; sink->page != NULL && i < catalog_count(catalog); i++)

@@ -72,6 +72,7 @@
 #include "node/search/fetch.h"
 #include "node/search/flush.h"
 #include "node/search/rows_search.h"
+#include "node/search/graph_cache_file.h"
 #include "node/search/search.h"
 #include "node/sentinel/sentinel.h"
 #include "node/share/share.h"
@@ -141,6 +142,7 @@ static const struct service *const services[] = {
     &backup_download_service,
     &backup_last_service,
     &snapshot_jobs_service, /* gives those that have just started their first slice */
+    &graph_cache_file_service, /* before search, whose graphs it holds */
     &search_service,        /* after all that write keys or change the role */
 
     &relay_service, /* before clients, to which it hands connections and their first bytes */

@@ -16,6 +16,7 @@ static void derive(struct catalog_entry *entry)
 {
     const struct hash_key *hash_key = &keyspace_value_rules(entry->catalog->keyspace)->hash_key;
     entry->derived = memory_alloc_zero(sizeof(*entry->derived));
+    entry->derived->generation = ++entry->catalog->generation;
     entry->derived->index = search_index_create(entry->definition, hash_key);
     stale_init(&entry->derived->stale, hash_key);
     entry->backfill = (struct backfill){ 0 };
@@ -29,8 +30,8 @@ static void discard_derived(struct catalog_entry *entry, const char *error)
     struct search_index_stats stats;
     search_index_stats_read(derived->index, &stats);
     memory_waits_now(MEMORY_INDEXES, &derived->uncounted_bytes, stats.bytes + derived->stale.bytes);
-    entry->catalog->discard_count++;
     entry->catalog->discarded.search_count += stats.graphs.search_count;
+    entry->catalog->discarded.cached_count += stats.graphs.cached_count;
     entry->catalog->discarded.change_count += stats.graphs.change_count + stats.graphs.node_count;
     derived->next_garbage = entry->catalog->garbage;
     entry->catalog->garbage = derived;
@@ -257,6 +258,11 @@ void catalog_set_alias(struct search_catalog *catalog, uint32_t db, struct bytes
 
 /* ---- Lifetimes ---- */
 
+uint64_t catalog_generation(const struct search_catalog *catalog)
+{
+    return catalog->generation;
+}
+
 struct catalog_entry *catalog_add(struct search_catalog *catalog, uint32_t db,
                                   struct search_definition *definition)
 {
@@ -374,6 +380,7 @@ void catalog_totals_read(const struct search_catalog *catalog, struct catalog_st
         stats->index.graphs.node_count += own.index.graphs.node_count;
         stats->index.graphs.change_count += own.index.graphs.change_count;
         stats->index.graphs.search_count += own.index.graphs.search_count;
+        stats->index.graphs.cached_count += own.index.graphs.cached_count;
         stats->index.graphs.bytes += own.index.graphs.bytes;
     }
 }
@@ -381,4 +388,9 @@ void catalog_totals_read(const struct search_catalog *catalog, struct catalog_st
 void catalog_totals_reset(struct search_catalog *catalog)
 {
     catalog->failure_count = catalog->query_count = 0;
+    /* The stores keep their counters, so these two wrap around below 0. */
+    struct catalog_stats stats;
+    catalog_totals_read(catalog, &stats);
+    catalog->discarded.search_count -= stats.index.graphs.search_count;
+    catalog->discarded.cached_count -= stats.index.graphs.cached_count;
 }

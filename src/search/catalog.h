@@ -30,6 +30,8 @@ struct bytes catalog_alias_at(const struct catalog_entry *entry, size_t index);
 
 /* No other index of this catalog has had this number. An index keeps it when it is altered. */
 uint64_t catalog_id(const struct catalog_entry *entry);
+/* It rises whenever an index begins without documents: a new one, or one that is filled anew. */
+uint64_t catalog_generation(const struct search_catalog *catalog);
 
 /* These adopt the definition, and begin a backfill. The name must be free, or stay the same. */
 struct catalog_entry *catalog_add(struct search_catalog *catalog, uint32_t db,

@@ -11,6 +11,7 @@
 
 /* What an index has derived from the keys. It is replaced as a whole, and freed off the thread. */
 struct derived {
+    uint64_t generation;        /* the catalog's, when it was made */
     struct search_index *index; /* owned */
     struct stale_keys stale;
     size_t uncounted_bytes;       /* as told to memory_waits */
@@ -61,8 +62,8 @@ struct search_catalog {
     uint64_t failure_count, query_count;
     enum graph_mode graph_mode;
     size_t graph_vectors_min;
-    uint64_t discard_count;            /* how often an index has lost what it had derived */
-    struct graph_totals discarded;     /* the counters that those had reached */
+    uint64_t generation;
+    struct graph_totals discarded;     /* the counters of the graphs that are gone */
     bool TEST_FIELD(skips_stale_keys); /* a planted bug: a query does not wait for stale keys */
 
     /* The memory of all queries. */

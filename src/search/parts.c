@@ -105,6 +105,7 @@ static void code_stats(struct part_codec *codec, struct catalog_stats *stats)
     index->record_count = code_number(codec, index->record_count);
     index->bytes = code_number(codec, index->bytes);
     index->vector_bytes = code_number(codec, index->vector_bytes);
+    index->graphs.unlinked_count = code_number(codec, index->graphs.unlinked_count);
     stats->stale_count = code_number(codec, stats->stale_count);
     stats->is_backfilling = code_number(codec, stats->is_backfilling) != 0;
     stats->is_paused = code_number(codec, stats->is_paused) != 0;
@@ -338,6 +339,7 @@ void parts_merge_stats(const struct query_part *parts, size_t count, struct cata
         stats->index.record_count += own->index.record_count;
         stats->index.bytes += own->index.bytes;
         stats->index.vector_bytes += own->index.vector_bytes;
+        stats->index.graphs.unlinked_count += own->index.graphs.unlinked_count;
         stats->stale_count += own->stale_count;
         stats->failure_count += own->failure_count;
         stats->query_count = MAX(stats->query_count, own->query_count);

@@ -52,10 +52,11 @@ static bool may_backfill(const struct catalog_entry *entry)
     return entry->backfill.is_running && !upkeep_is_paused(entry);
 }
 
-static struct graph_policy policy_of(const struct search_catalog *catalog)
+static struct graph_policy policy_of(const struct catalog_entry *entry)
 {
-    return (struct graph_policy){ .vectors_min = catalog->graph_vectors_min,
-                                  .may_grow = catalog->graph_mode != GRAPHS_SHRINK };
+    return (struct graph_policy){ .vectors_min = entry->catalog->graph_vectors_min,
+                                  .may_grow = entry->catalog->graph_mode != GRAPHS_SHRINK,
+                                  .has_all_vectors = entry->derived->stale.queued_count == 0 };
 }
 
 /* A graph waits for the backfill, as queries do. One from a file needs all its vectors too. */
@@ -78,7 +79,7 @@ void upkeep_account(struct catalog_entry *entry)
     /* No writer waits for a graph's dead nodes, since new ones take their places. */
     size_t bloat_max = MAX((stats.bytes - stats.graphs.bytes) / 4, (size_t)BLOAT_BYTES_MIN);
     bool is_bloated = is_untidy && stats.dead_bytes - stats.graphs.dead_bytes > bloat_max;
-    bool has_graph_work = search_index_has_graph_work(derived->index, policy_of(entry->catalog));
+    bool has_graph_work = search_index_has_graph_work(derived->index, policy_of(entry));
     set_lag(entry, (struct catalog_lag){ .stale_count = derived->stale.queued_count,
                                          .backfill_count = entry->backfill.is_running,
                                          .bloated_count = is_bloated,
@@ -268,7 +269,7 @@ static void take_turn(struct catalog_entry *entry, time_ms wall_ms, int64_t *wor
         search_index_tidy(index, work);
     else if (turn % GRAPH_TURN_SHARE != GRAPH_TURN_SHARE - 1 || !may_build_graphs(entry))
         while (*work > 0 && index_step(entry, wall_ms, work)) {}
-    if (may_build_graphs(entry)) search_index_build_graphs(index, policy_of(entry->catalog), work);
+    if (may_build_graphs(entry)) search_index_build_graphs(index, policy_of(entry), work);
     set_busy(entry, false); /* if it has more work, it joins the end of the list */
     upkeep_account(entry);
 }

@@ -21,6 +21,7 @@ static const char *const thread_names[QUEUE_COUNT] = {
     [QUEUE_SNAPSHOT] = "eir-snapshot",
     [QUEUE_STREAM] = "eir-stream",
     [QUEUE_EVENTS] = "eir-events",
+    [QUEUE_GRAPHS] = "eir-graphs",
     [QUEUE_CLIENT_HANDSHAKES] = "eir-tls",
     [QUEUE_PEER_HANDSHAKES] = "eir-tls-peers",
     [QUEUE_CERTIFICATES] = "eir-tls-files",

@@ -22,6 +22,7 @@ enum node_queue {
     QUEUE_SNAPSHOT, /* the worker queue for snapshot files and AOF base files */
     QUEUE_STREAM,   /* jobs for snapshots that are sent to other nodes */
     QUEUE_EVENTS,   /* writing the file that keeps the node's events */
+    QUEUE_GRAPHS,   /* reading and writing the cache file of vector indexes */
     /* The remaining queues are for jobs of the shell itself. */
     QUEUE_CLIENT_HANDSHAKES,
     QUEUE_PEER_HANDSHAKES,

@@ -100,6 +100,7 @@ struct node {
     struct relay *relay;
     struct node_restore *restore;
     struct search_work *search; /* the time and the waits of indexing: search/search.c */
+    struct graph_cache_file *graph_cache_file; /* search/graph_cache_file.c */
     struct secret *secret;
     struct sentinel_port *sentinel; /* the state of sentinel-port: sentinel/sentinel.c */
     struct share *share;

@@ -119,7 +119,7 @@ static void put_vector(struct pairs *pairs, const struct vector_options *vector)
     put_count(pairs, "ef_construction", vector->ef_construction);
 }
 
-/* The same in valkey-search's form, and how the vectors are searched. */
+/* The same in valkey-search's form. */
 static void reply_vector_index(struct call *call, const struct vector_options *vector)
 {
     struct pairs pairs = pairs_begin(call);
@@ -134,7 +134,6 @@ static void reply_vector_index(struct call *call, const struct vector_options *v
         put_count(&algorithm, "ef_runtime", vector->ef_runtime);
     }
     pairs_end(&algorithm);
-    reply_simple(put(&pairs, "scan"), "exact");
     pairs_end(&pairs);
 }
 
@@ -276,6 +275,7 @@ static void put_additions(struct pairs *pairs, const struct index_facts *facts)
                      is_filling ? stats->backfill_share : 1);
     reply_simple(put(pairs, "state"), is_filling ? "backfill_in_progress" : "ready");
     put_count(pairs, "stale_keys", stats->stale_count);
+    put_count(pairs, "vectors_unlinked", stats->index.graphs.unlinked_count);
     reply_array(put(pairs, "aliases"), facts->alias_count);
     for (size_t i = 0; i < facts->alias_count; i++) reply_bytes(pairs->call, facts->aliases[i]);
 }

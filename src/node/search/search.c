@@ -9,6 +9,7 @@
 #include "engine/room.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
+#include "node/snapshot/job.h"
 #include "node/snapshot/job_budget.h"
 #include "search/catalog.h"
 
@@ -48,6 +49,11 @@ struct search_catalog *search_catalog_of(const struct node *node)
 void search_fix_work(struct node *node, int64_t work)
 {
     search_of(node)->fixed_work = work;
+}
+
+void search_set_graph_minimum(struct node *node, size_t vector_count)
+{
+    catalog_set_graph_minimum(node->catalog, vector_count);
 }
 
 static void search_init(struct node *node)
@@ -116,6 +122,9 @@ static struct snapshot_job_shares shares_of(const struct node *node)
     if (lag.awaiting_count > 0 || search_is_warming(node) ||
         (lag.stale_count > 0 && !is_backfilling(lag)))
         return (struct snapshot_job_shares){ .due_percent = 25, .spare_percent = 90 };
+    /* Queries are slow until their graphs are built. But a snapshot protects data. */
+    if (lag.graph_count > 0 && !is_backfilling(lag) && !snapshot_jobs_are_moving(node))
+        return (struct snapshot_job_shares){ .due_percent = 25, .spare_percent = 90 };
     /* Nobody waits for this backfill, or for tidying. */
     return (struct snapshot_job_shares){ .due_percent = 10, .spare_percent = 25 };
 }
@@ -124,7 +133,8 @@ static int64_t credit_now(struct node *node, uint64_t now_ns)
 {
     struct search_work *search = search_of(node);
     uint64_t commands = engine_counters(node->engine)->commands;
-    bool has_commands = commands != search->commands;
+    /* Indexing takes only its share beside a snapshot, as it does beside clients. */
+    bool has_commands = commands != search->commands || snapshot_jobs_are_moving(node);
     search->commands = commands;
     if (!search->has_budget) job_budget_init(&search->budget, now_ns);
     int64_t credit_ns = job_budget_begin(&search->budget, shares_of(node), now_ns, has_commands);

@@ -75,6 +75,7 @@ struct graph_stats graph_stats(const struct vector_graph *graph)
                  graph->upper_bytes + claims_size * sizeof(uint32_t),
         .node_bytes = graph->codes.item_size + graph->links.item_size + graph->facts.item_size +
                       graph->states.item_size,
+        .claims_bytes = claims_size * sizeof(uint32_t),
         .change_count = graph->change_count,
     };
 }

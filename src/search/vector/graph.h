@@ -34,6 +34,7 @@ struct graph_stats {
     size_t node_count; /* those of dead vectors too, until a sweep has found them */
     size_t slot_count; /* the nodes, and the gaps between them */
     size_t bytes, node_bytes;
+    size_t claims_bytes;   /* of the bytes: what is freed once the vectors have found their nodes */
     uint64_t change_count; /* the nodes that were added, moved or removed */
 };
 struct graph_stats graph_stats(const struct vector_graph *graph);

@@ -38,8 +38,9 @@ size_t vector_store_dead_bytes(const struct vector_store *store);
 struct vector_graph;
 
 struct graph_policy {
-    size_t vectors_min; /* from so many on, a store has a graph */
-    bool may_grow;      /* false: graphs only give memory back */
+    size_t vectors_min;   /* from so many on, a store has a graph */
+    bool may_grow;        /* false: graphs only give memory back */
+    bool has_all_vectors; /* no key waits to be read, so a node without a vector is dead */
 };
 bool vector_store_has_graph_work(const struct vector_store *store, struct graph_policy policy);
 void vector_store_build(struct vector_store *store, struct graph_policy policy, int64_t *work);
@@ -53,6 +54,7 @@ void vector_store_set_graph(struct vector_store *store, struct vector_graph *gra
 struct graph_totals {
     uint64_t unlinked_count; /* the vectors of HNSW fields that every query has to scan */
     uint64_t node_count, change_count, search_count;
+    uint64_t cached_count;    /* the vectors that have found their nodes in a graph from a file */
     size_t bytes, dead_bytes; /* these are not among those of vector_store_bytes */
 };
 void vector_store_graph_stats_add(const struct vector_store *store, struct graph_totals *totals);

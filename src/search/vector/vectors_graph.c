@@ -80,7 +80,8 @@ static enum graph_task next_task(const struct vector_store *store, struct graph_
     if (graph_is_linking(own->graph)) return TASK_LINK;
     if (is_worn_out(store)) return TASK_CLEAR;
     if (own->sample_count < SAMPLE_COUNT) return TASK_SAMPLE;
-    if (graph_takes_claims(own->graph) && own->unlinked_count == 0) return TASK_END_CLAIMS;
+    if (graph_takes_claims(own->graph) && own->unlinked_count == 0)
+        return policy.has_all_vectors ? TASK_END_CLAIMS : TASK_NONE;
 
     bool can_add = own->unlinked_count > 0 && (policy.may_grow || graph_takes_claims(own->graph)) &&
                    graph_stats(own->graph).slot_count < SEARCH_GRAPH_NODES_MAX;
@@ -129,6 +130,7 @@ static void add_next(struct vector_store *store, int64_t *work)
     own->unlinked_count--;
     own->adding_id = name.first_id;
     graph_add(own->graph, name, vector_at(store, segment, row->first + name.ordinal), work);
+    own->cached_count += !graph_is_linking(own->graph);
 }
 
 static void clear(struct vector_store *store, int64_t *work)
@@ -143,6 +145,7 @@ static void clear(struct vector_store *store, int64_t *work)
             .generation = own->generation + 1,
             .earlier_change_count = own->earlier_change_count + stats.node_count,
             .search_count = own->search_count,
+            .cached_count = own->cached_count,
         };
     }
     if (!graph_clear(own->graph, work)) return;
@@ -209,12 +212,14 @@ void vector_store_graph_stats_add(const struct vector_store *store, struct graph
     if (!store->options.is_hnsw) return;
     totals->unlinked_count += own->unlinked_count + (own->adding_id != 0);
     totals->search_count += own->search_count;
+    totals->cached_count += own->cached_count;
     totals->change_count += own->earlier_change_count;
     if (own->graph == NULL) return;
     struct graph_stats stats = graph_stats(own->graph);
     totals->node_count += stats.node_count;
     totals->change_count += stats.change_count;
     totals->bytes += stats.bytes;
+    totals->dead_bytes += stats.claims_bytes;
     totals->dead_bytes +=
         (stats.slot_count - MIN(live_node_count(store), stats.slot_count)) * stats.node_bytes;
 }

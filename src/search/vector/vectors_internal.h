@@ -58,7 +58,7 @@ struct store_graph {
     size_t unlinked_count;      /* the live vectors from `next` on */
     int64_t sweep_credit;       /* the work that linking has had more than sweeping */
     uint64_t generation;        /* counts the graphs that were given up */
-    uint64_t earlier_change_count, search_count;
+    uint64_t earlier_change_count, search_count, cached_count;
 };
 
 struct vector_store {

@@ -61,7 +61,7 @@ class Replies(eirtest.TestCase):
                                      "server's search commands")):
             self.assertEqual(str(client.ask(*request.split())), error)
 
-    def test_info_tells_of_exact_scans_failures_and_aliases(self):
+    def test_info_tells_of_vectors_failures_and_aliases(self):
         client = self.start_server().client(protocol=3)
         client.call(*"FT.CREATE i SCHEMA v VECTOR HNSW 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2"
                     .split())
@@ -69,8 +69,8 @@ class Replies(eirtest.TestCase):
         client.call("HSET", "bad\r\nkey", "v", "short")
         info = client.call("FT.INFO", "i", "PRIMARY")
         index = info["attributes"][0]["index"]
-        self.assertEqual((index["scan"], index["dimensions"], index["algorithm"]["name"]),
-                         ("exact", 2, "HNSW"))
+        self.assertEqual((info["vectors_unlinked"], index["dimensions"], index["algorithm"]["name"]),
+                         (0, 2, "HNSW"))
         self.assertEqual((info["num_docs"], info["hash_indexing_failures"], info["aliases"]),
                          (0, 1, [b"a\r\nb"]))
         self.assertEqual(info["Index Errors"]["last indexing error key"], b"bad\r\nkey")
