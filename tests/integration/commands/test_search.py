@@ -69,8 +69,8 @@ class Replies(eirtest.TestCase):
         client.call("HSET", "bad\r\nkey", "v", "short")
         info = client.call("FT.INFO", "i", "PRIMARY")
         index = info["attributes"][0]["index"]
-        self.assertEqual((info["vectors_unlinked"], index["dimensions"], index["algorithm"]["name"]),
-                         (0, 2, "HNSW"))
+        self.assertEqual((index["dimensions"], index["algorithm"]["name"]), (2, "HNSW"))
+        self.assertEqual(info["vectors_unlinked"], 0)
         self.assertEqual((info["num_docs"], info["hash_indexing_failures"], info["aliases"]),
                          (0, 1, [b"a\r\nb"]))
         self.assertEqual(info["Index Errors"]["last indexing error key"], b"bad\r\nkey")
