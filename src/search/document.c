@@ -390,6 +390,18 @@ enum document_result search_document_read_field(struct search_document *document
     return read_fields(&reading, definition, entry, (size_t)field + 1);
 }
 
+const char *search_document_read_language(struct search_document *document,
+                                          const struct search_definition *definition,
+                                          const struct entry *entry, time_ms wall_ms)
+{
+    if (definition->language_field.size == 0) return NULL;
+    struct search_error error;
+    struct key_reading reading = { .document = document, .wall_ms = wall_ms, .error = &error };
+    if (read_fields(&reading, definition, entry, 0) == DOCUMENT_READ)
+        read_language(&reading, definition, entry);
+    return document->language;
+}
+
 void search_document_fini(struct search_document *document)
 {
     buffer_fini(&document->room);

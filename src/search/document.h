@@ -43,6 +43,10 @@ enum document_result search_document_read_field(struct search_document *document
                                                 const struct search_definition *definition,
                                                 const struct entry *entry, uint32_t field,
                                                 time_ms wall_ms);
+/* Reads only the document's `language`, and returns it. */
+const char *search_document_read_language(struct search_document *document,
+                                          const struct search_definition *definition,
+                                          const struct entry *entry, time_ms wall_ms);
 void search_document_fini(struct search_document *document);
 
 #endif

@@ -1,5 +1,6 @@
 /* Fuzzes the queries and options of FT.SEARCH: a request is refused with a reason, or it has a tree
- * on which a scan can rely. */
+ * on which a scan can rely. HIGHLIGHT and SUMMARIZE get the whole input as their text. */
+#include "search/highlight.h"
 #include "search/query/term_match.h"
 #include "search_lines.h"
 #include <math.h>
@@ -78,6 +79,25 @@ static void check_request(const struct search_definition *definition,
     ensure(request->offset + request->limit <= SEARCH_ROWS_MAX);
 }
 
+static void check_highlight(const struct search_definition *definition,
+                            const struct search_request *request, struct bytes text)
+{
+    struct highlighter *highlighter = highlighter_create(definition, request);
+    const struct search_field *field = highlighter_find(highlighter, BYTES("t"));
+    struct buffer marked = { 0 };
+    if (field != NULL && highlighter_write(highlighter, field, text, &marked) &&
+        !request->summary.fields.is_wanted) {
+        /* The tags come in pairs, and the text keeps all its bytes in their order. */
+        size_t pair_size = request->highlight.open.size + request->highlight.close.size, kept = 0;
+        for (size_t i = 0; i < marked.size && kept < text.size; i++)
+            kept += marked.data[i] == text.data[kept];
+        ensure(kept == text.size);
+        ensure(pair_size > 0 ? (marked.size - kept) % pair_size == 0 : marked.size == kept);
+    }
+    buffer_fini(&marked);
+    highlighter_destroy(highlighter);
+}
+
 static void run(struct bytes schema, struct bytes input)
 {
     struct lines lines;
@@ -97,10 +117,12 @@ static void run(struct bytes schema, struct bytes input)
         search_request_peek(lines.argv, lines.argc, &timeout_ms, &takes_some_shards);
         ensure(request == NULL || request->timeout_ms == timeout_ms);
         lines_fini(&lines);
-        if (request != NULL)
+        if (request != NULL) {
             check_request(definition, request);
-        else
+            check_highlight(definition, request, input);
+        } else {
             check_error(&error);
+        }
         search_request_destroy(request);
     }
     search_definition_destroy(definition);

@@ -5,6 +5,7 @@
 #include "base/error_text.h"
 #include "base/number.h"
 #include "node/search/query.h"
+#include "search/highlight.h"
 #include "types/hash.h"
 #include "types/json/select.h"
 #include <math.h>
@@ -25,6 +26,7 @@ struct result_column {
     size_t distance_index;        /* into the request's `distances` */
     const struct json_path *path; /* that of the index's field, or `own_path` */
     struct json_path own_path;
+    const struct search_field *marked; /* HIGHLIGHT or SUMMARIZE treats the value as this field */
 };
 
 struct result_page {
@@ -44,6 +46,8 @@ struct result_page {
     struct buffer text;
     struct json_selection selection;
     struct search_document document;
+    struct highlighter *highlighter; /* owned; may be NULL */
+    struct buffer marked_text;
 };
 
 /* ---- Columns ---- */
@@ -75,8 +79,11 @@ static void add_column(struct result_page *page, struct bytes identifier, struct
     *column = (struct result_column){ .name = name, .field = identifier };
     if (set_distance(page->request, column, identifier)) return;
     ptrdiff_t field = search_definition_find_field(definition, identifier);
+    if (field < 0) column->marked = highlighter_find(page->highlighter, identifier);
     if (field >= 0) {
         set_field(column, &definition->fields[field]);
+        if (highlighter_wants(page->highlighter, &definition->fields[field]))
+            column->marked = &definition->fields[field];
     } else if (bytes_equal(identifier, BYTES("__key"))) {
         column->kind = COLUMN_KEY;
     } else if (!definition->is_json) {
@@ -109,6 +116,11 @@ static void plan_columns(struct result_page *page)
     const struct search_request *request = page->request;
     size_t count_max = MAX(request->returned_count, request->distance_count + 2);
     page->columns = memory_alloc(count_max * sizeof(*page->columns));
+    page->highlighter = highlighter_create(page->definition, request);
+    /* Such a reply has only texts of JSON, in which no word would be marked. */
+    if (page->highlighter != NULL && page->definition->is_json &&
+        (request->returned_count == 0 || page->has_all_matches))
+        page->error = "ERR on JSON, HIGHLIGHT and SUMMARIZE need RETURN and a dialect below 3";
     for (size_t i = 0; i < request->returned_count; i++)
         add_column(page, request->returned[i].identifier, request->returned[i].name);
     if (request->returned_count == 0) add_default_columns(page);
@@ -130,10 +142,24 @@ static void write_distance(struct call *call, double distance)
         resp_bulk_format(call->writer, "%.12g", distance);
 }
 
-static size_t write_item(struct call *call, struct bytes name, const struct hash_item *item)
+static void write_marked(struct result_page *page, const struct search_field *field,
+                         struct bytes text)
 {
+    buffer_clear(&page->marked_text);
+    if (highlighter_write(page->highlighter, field, text, &page->marked_text))
+        reply_bytes(page->call, buffer_bytes(&page->marked_text));
+    else
+        page->error = "ERR the rows have too much text for HIGHLIGHT or SUMMARIZE";
+}
+
+static size_t write_item(struct result_page *page, struct bytes name, const struct hash_item *item,
+                         const struct search_field *marked)
+{
+    struct call *call = page->call;
     reply_bytes(call, name);
-    if (item->shared != NULL)
+    if (marked != NULL)
+        write_marked(page, marked, item->value);
+    else if (item->shared != NULL)
         resp_bulk_shared(call->writer, item->shared, item->value);
     else
         reply_bytes(call, item->value);
@@ -141,7 +167,8 @@ static size_t write_item(struct call *call, struct bytes name, const struct hash
 }
 
 /* RediSearch gives a string without its quotes, and a boolean as 1 or 0. */
-static void write_json_value(struct result_page *page, const struct json_value *value)
+static void write_json_value(struct result_page *page, const struct json_value *value,
+                             const struct search_field *marked)
 {
     enum json_type type = json_value_type(value);
     if (type == JSON_NULL) {
@@ -154,7 +181,10 @@ static void write_json_value(struct result_page *page, const struct json_value *
         buffer_append_byte(&page->text, value->text[0] == 't' ? '1' : '0');
     else
         json_value_print(value, &page->text);
-    reply_bytes(page->call, buffer_bytes(&page->text));
+    if (type == JSON_STRING && marked != NULL)
+        write_marked(page, marked, buffer_bytes(&page->text));
+    else
+        reply_bytes(page->call, buffer_bytes(&page->text));
 }
 
 static void write_json_values(struct result_page *page, const struct json_values *values)
@@ -187,7 +217,7 @@ static size_t write_path(struct result_page *page, const struct result_column *c
     if (page->has_all_matches)
         write_json_values(page, &selection->matches);
     else
-        write_json_value(page, &selection->matches.items[0]);
+        write_json_value(page, &selection->matches.items[0], column->marked);
     return 1;
 }
 
@@ -209,7 +239,7 @@ static size_t write_column(struct result_page *page, const struct result_column 
         return 1;
     case COLUMN_FIELD:
         if (!hash_find(entry_value(entry), column->field, call->wall_ms, &item)) return 0;
-        return write_item(call, column->name, &item);
+        return write_item(page, column->name, &item, column->marked);
     case COLUMN_PATH: return write_path(page, column, entry_value(entry));
     }
     ensure_unreachable();
@@ -228,8 +258,11 @@ static size_t write_all_fields(struct result_page *page, const struct hash *hash
     struct hash_walk walk = { 0 };
     struct hash_item item;
     size_t count = 0;
-    while (hash_walk_next(hash, &walk, page->call->wall_ms, &item) && goes_on(page))
-        if (!is_column(page, item.field)) count += write_item(page->call, item.field, &item);
+    while (hash_walk_next(hash, &walk, page->call->wall_ms, &item) && goes_on(page)) {
+        if (is_column(page, item.field)) continue;
+        count +=
+            write_item(page, item.field, &item, highlighter_find(page->highlighter, item.field));
+    }
     return count;
 }
 
@@ -242,6 +275,11 @@ static void write_content(struct result_page *page, const struct search_row *row
     if (page->definition->is_json)
         page->path_work +=
             json_work_allowed(json_document_size(entry_value(entry))) - json_work_allowed(0);
+    if (page->highlighter != NULL) {
+        const char *language = search_document_read_language(&page->document, page->definition,
+                                                             entry, page->call->wall_ms);
+        highlighter_set_language(page->highlighter, language);
+    }
     for (size_t i = 0; i < page->column_count && goes_on(page); i++)
         count += write_column(page, &page->columns[i], row, entry);
     if (page->has_all_fields) count += write_all_fields(page, entry_value(entry));
@@ -419,6 +457,8 @@ static void page_fini(struct result_page *page)
     buffer_fini(&page->text);
     json_selection_fini(&page->selection);
     search_document_fini(&page->document);
+    highlighter_destroy(page->highlighter);
+    buffer_fini(&page->marked_text);
 }
 
 void reply_search_rows(struct call *call, const struct search_run *run,

@@ -92,6 +92,17 @@ static bool read_return(struct request_reader *reader)
     return true;
 }
 
+static const struct search_field *find_field(struct request_reader *reader, const char *keyword,
+                                             struct bytes name, enum search_field_type type)
+{
+    const struct search_definition *definition = reader->parser.definition;
+    ptrdiff_t index = search_definition_find_field(definition, name);
+    if (index >= 0 && definition->fields[index].type == type) return &definition->fields[index];
+    arguments_fail(&reader->arguments, "Bad arguments for %s: `%s` is no %s field", keyword,
+                   search_shown(name).text, search_field_type_name(type));
+    return NULL;
+}
+
 /* ---- HIGHLIGHT and SUMMARIZE, and the options that follow them ---- */
 
 static bool read_highlight(struct request_reader *reader)
@@ -129,8 +140,10 @@ static bool read_marked_fields(struct request_reader *reader)
         !read_list(reader, "FIELDS", SEARCH_FIELDS_MAX, &list, &fields->count))
         return false;
     fields->names = parser_alloc_zero(&reader->parser, fields->count * sizeof(*list));
-    for (size_t i = 0; i < fields->count; i++)
+    for (size_t i = 0; i < fields->count; i++) {
+        if (find_field(reader, "FIELDS", list[i], FIELD_TEXT) == NULL) return false;
         fields->names[i] = parser_keep(&reader->parser, list[i]);
+    }
     return true;
 }
 
@@ -205,17 +218,6 @@ static bool read_keys(struct request_reader *reader)
     for (size_t i = 0; i < request->key_count; i++)
         request->keys[i] = parser_keep(&reader->parser, list[i]);
     return true;
-}
-
-static const struct search_field *find_field(struct request_reader *reader, const char *keyword,
-                                             struct bytes name, enum search_field_type type)
-{
-    const struct search_definition *definition = reader->parser.definition;
-    ptrdiff_t index = search_definition_find_field(definition, name);
-    if (index >= 0 && definition->fields[index].type == type) return &definition->fields[index];
-    arguments_fail(&reader->arguments, "Bad arguments for %s: `%s` is no %s field", keyword,
-                   search_shown(name).text, search_field_type_name(type));
-    return NULL;
 }
 
 static bool read_fields(struct request_reader *reader)

@@ -107,7 +107,8 @@ class Rules:
         if fields is None:
             return row
         is_map = isinstance(fields, dict)
-        pairs = [[name, sorted(value) if "sets" in self.rules and isinstance(value, list) else value]
+        has_sets = "sets" in self.rules
+        pairs = [[name, sorted(value) if has_sets and isinstance(value, list) else value]
                  for name, value in (fields.items() if is_map else fields)]
         is_unordered = is_map or "pairs" in self.rules
         return {**row, b"extra_attributes": sorted(pairs) if is_unordered else pairs}
