@@ -6,6 +6,7 @@
 #include "search/definition.h"
 
 #include "base/memory.h"
+#include "search/aggregate/expression.h"
 #include "search/schema.h"
 #include "types/json/path.h"
 
@@ -26,8 +27,49 @@ static struct json_path *option_path_create(const struct search_definition *defi
     return NULL;
 }
 
+static bool add_operand(void *context, struct bytes name, uint32_t *slot)
+{
+    struct search_definition *definition = context;
+    struct search_filter *filter = &definition->filter;
+    size_t at = *slot = filter->operand_count++;
+    if ((at & (at + 1)) == 0)
+        filter->operands =
+            memory_realloc(filter->operands, (2 * at + 1) * sizeof(*filter->operands));
+
+    ptrdiff_t index = search_definition_find_field(definition, name);
+    struct search_field *own = NULL;
+    if (index < 0 && !bytes_equal(name, BYTES("__key"))) {
+        own = memory_alloc_zero(sizeof(*own) + name.size);
+        own->identifier = bytes_of(memcpy(own + 1, name.data, name.size), name.size);
+        own->path = option_path_create(definition, own->identifier);
+    }
+    filter->operands[at] =
+        (struct filter_operand){ index < 0 ? own : &definition->fields[index], own };
+    return true;
+}
+
+static bool parse_filter(struct search_definition *definition, struct search_error *error)
+{
+    if (definition->filter.text.size == 0) return true;
+    struct expression_scope scope = { add_operand, definition, .error = error };
+    definition->filter.expression = expression_create(definition->filter.text, &scope);
+    return definition->filter.expression != NULL;
+}
+
+static void filter_fini(struct search_filter *filter)
+{
+    for (size_t i = 0; i < filter->operand_count; i++) {
+        struct search_field *own = filter->operands[i].own_field;
+        if (own != NULL) path_destroy(own->path);
+        memory_free(own);
+    }
+    memory_free(filter->operands);
+    expression_destroy(filter->expression);
+}
+
 static void definition_fini(struct search_definition *definition)
 {
+    filter_fini(&definition->filter);
     for (size_t i = 0; i < definition->field_count; i++) path_destroy(definition->fields[i].path);
     path_destroy(definition->score_path);
     path_destroy(definition->language_path);
@@ -87,7 +129,7 @@ static struct search_definition *create_from(const struct search_definition *dra
     if (is_valid &&
         (!read_stored(definition, definition, error) || !has_same_fields(draft, definition)))
         is_valid = search_fail(error, "Field `AS` cannot be told from the keyword here");
-    if (!is_valid) {
+    if (!is_valid || !parse_filter(definition, error)) {
         search_definition_destroy(definition);
         return NULL;
     }

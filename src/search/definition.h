@@ -8,6 +8,7 @@
 #include "search/vector/distance.h"
 #include "search/words.h"
 
+struct expression;
 struct json_path;
 
 enum search_field_type { FIELD_TEXT, FIELD_TAG, FIELD_NUMERIC, FIELD_VECTOR, FIELD_GEO };
@@ -60,6 +61,20 @@ enum search_index_flag {
     INDEX_MAXTEXTFIELDS = 1 << 4,
 };
 
+/* What one `@name` of FILTER reads: the key's name, a field of the schema, or any other. */
+struct filter_operand {
+    const struct search_field *field; /* NULL for the key's name */
+    struct search_field *own_field; /* owned; `field` if the schema lacks it, and otherwise NULL */
+};
+
+/* FILTER: only the keys for which an expression is true are documents. */
+struct search_filter {
+    struct bytes text;               /* empty: there is none */
+    struct expression *expression;   /* owned */
+    struct filter_operand *operands; /* owned; by their slots */
+    uint32_t operand_count;
+};
+
 /* All texts and arrays are owned. */
 struct search_definition {
     struct bytes name;
@@ -67,6 +82,7 @@ struct search_definition {
     bool skips_initial_scan;
     struct bytes *prefixes; /* at least one; an empty one stands for all keys */
     size_t prefix_count;
+    struct search_filter filter;
     struct search_field *fields;
     size_t field_count;
     struct search_language *language; /* the stemmer and the stop words (words.h) */

@@ -3,7 +3,10 @@
 #include "search/document.h"
 
 #include "base/ensure.h"
+#include "base/memory.h"
 #include "base/number.h"
+#include "search/aggregate/expression.h"
+#include "search/aggregate/functions.h"
 #include "search/arguments.h"
 #include "search/points.h"
 #include "types/hash.h"
@@ -27,6 +30,7 @@ struct key_reading {
     /* What all the paths of a definition may still spend on one JSON document. Both depend only on
      * its text, so every replica leaves out the same documents. */
     int64_t path_work_left, size_left;
+    bool has_spent_paths; /* the path of an option has failed for lack of work */
 };
 
 static bool refuse(struct key_reading *reading, const char *reason)
@@ -247,14 +251,23 @@ static bool read_json_field(struct key_reading *reading, const struct json_docum
 
 /* --- fields that options name --- */
 
-/* Finds the text of such a field, or of the path's first match, which has its quotes if it is a
+/* An array stands for its first element. */
+static struct json_value first_scalar(const struct json_value *match)
+{
+    struct json_value first = *match;
+    if (json_value_type(match) != JSON_ARRAY) return first;
+    struct json_cursor cursor;
+    json_cursor_init(&cursor, match, 0);
+    return json_cursor_next(&cursor, &first) ? first : *match;
+}
+
+/* Finds the text of such a field, or of the path's first value, which has its quotes if it is a
  * string. It is borrowed from the key or from `item`. */
 static bool find_option_value(struct key_reading *reading, const struct entry *entry,
                               const struct search_field *field, struct hash_item *item)
 {
     struct search_document *document = reading->document;
     if (entry_type(entry) == VALUE_HASH) {
-        if (field->identifier.size == 0) return false;
         document->work += WORK_PER_VALUE;
         if (!hash_find(entry_value(entry), field->identifier, reading->wall_ms, item)) return false;
         if (item->expiry_ms != HASH_EXPIRY_NONE)
@@ -265,12 +278,16 @@ static bool find_option_value(struct key_reading *reading, const struct entry *e
     struct json_selection selection = { 0 };
     enum json_fault fault = json_select(entry_value(entry), field->path, JSON_TO_READ,
                                         reading->path_work_left, &selection);
+    reading->path_work_left -= selection.work;
     document->work += WORK_PER_JSON_WORK * (WORK_PER_VALUE + selection.work);
-    enum json_type type = fault == JSON_OK && selection.matches.count > 0
-                              ? json_value_type(selection.matches.items)
-                              : JSON_NULL;
-    bool is_found = type == JSON_NUMBER || type == JSON_STRING;
-    if (is_found) item->value = json_value_text(selection.matches.items);
+    reading->has_spent_paths |= fault != JSON_OK;
+    bool is_found = fault == JSON_OK && selection.matches.count > 0;
+    if (is_found) {
+        struct json_value value = first_scalar(selection.matches.items);
+        enum json_type type = json_value_type(&value);
+        is_found = type == JSON_NUMBER || type == JSON_STRING || type == JSON_BOOLEAN;
+        if (is_found) item->value = json_value_text(&value);
+    }
     json_selection_fini(&selection);
     return is_found;
 }
@@ -304,6 +321,57 @@ static void read_language(struct key_reading *reading, const struct search_defin
     reading->document->work += 4 * WORK_PER_VALUE;
 }
 
+/* --- FILTER --- */
+
+static struct datum datum_of_json(struct bytes text, struct workspace *space)
+{
+    if (text.data[0] == 't' || text.data[0] == 'f') return datum_number(text.data[0] == 't');
+    if (text.data[0] != '"') return datum_number(json_numeric_of(text).real);
+    buffer_clear(&space->unfinished);
+    if (workspace_reserve(space, &space->unfinished, text.size) != NULL)
+        json_string_decode(text, &space->unfinished);
+    return datum_text(workspace_keep(space, buffer_bytes(&space->unfinished)));
+}
+
+static struct datum read_operand(struct key_reading *reading, const struct entry *entry,
+                                 const struct search_field *field, struct workspace *space)
+{
+    if (field == NULL) return datum_text(entry_key(entry));
+    struct hash_item item;
+    double number;
+    if (!find_option_value(reading, entry, field, &item) ||
+        !workspace_spend(space, item.value.size))
+        return (struct datum){ .kind = DATUM_MISSING };
+    if (entry_type(entry) == VALUE_JSON) return datum_of_json(item.value, space);
+    if (field->type == FIELD_NUMERIC && number_parse_double(item.value, &number))
+        return datum_number(number);
+    return datum_text(workspace_keep(space, item.value));
+}
+
+/* Each key has a quota of its own, so that all replicas leave out the same keys. */
+static enum document_result apply_filter(struct key_reading *reading,
+                                         const struct search_filter *filter,
+                                         const struct entry *entry)
+{
+    struct workspace space = { .quota = &(struct memory_quota){ 0, SEARCH_AGGREGATIONS_SIZE_MAX } };
+    struct datum *values = memory_alloc((filter->operand_count + 1) * sizeof(*values));
+    for (size_t i = 0; i < filter->operand_count && !space.has_failed; i++) {
+        values[i] = read_operand(reading, entry, filter->operands[i].field, &space);
+        if (reading->has_spent_paths) workspace_fail(&space, "a path takes too much work");
+    }
+    bool is_true =
+        !space.has_failed && datum_is_true(expression_evaluate(filter->expression, values, &space));
+    enum document_result result = is_true ? DOCUMENT_READ : DOCUMENT_FILTERED;
+    if (space.has_failed) {
+        search_fail(reading->error, "FILTER has failed: %.200s", space.error.text);
+        result = DOCUMENT_BAD;
+    }
+    reading->document->work += 2 * WORK_PER_VALUE + space.row_work;
+    workspace_fini(&space);
+    memory_free(values);
+    return result;
+}
+
 /* --- keys --- */
 
 /* This comes last, since only then do all texts have their addresses. */
@@ -323,8 +391,11 @@ static bool read_points(struct key_reading *reading, const struct search_definit
     return true;
 }
 
-static void begin(struct search_document *document, const struct entry *entry)
+/* False: the key is of another type. */
+static bool begin(struct key_reading *reading, const struct search_definition *definition,
+                  const struct entry *entry)
 {
+    struct search_document *document = reading->document;
     buffer_trim(&document->room, KEPT_SIZE_MAX);
     buffer_trim(&document->texts, KEPT_SIZE_MAX);
     document->values = NULL;
@@ -334,6 +405,13 @@ static void begin(struct search_document *document, const struct entry *entry)
     document->expiry_ms = entry_expiry_ms(entry);
     document->due_ms = TIME_NEVER;
     document->work = 1;
+    if (entry_type(entry) != (definition->is_json ? VALUE_JSON : VALUE_HASH)) return false;
+    if (definition->is_json) {
+        size_t size = json_document_size(entry_value(entry));
+        reading->path_work_left = json_work_allowed(size);
+        reading->size_left = (int64_t)(SEARCH_VALUES_SIZE_BASE + SEARCH_VALUES_SIZE_FACTOR * size);
+    }
+    return true;
 }
 
 /* Reads the fields from the reading's `field_index` up to `end`. */
@@ -341,15 +419,7 @@ static enum document_result read_fields(struct key_reading *reading,
                                         const struct search_definition *definition,
                                         const struct entry *entry, size_t end)
 {
-    begin(reading->document, entry);
-    if (entry_type(entry) != (definition->is_json ? VALUE_JSON : VALUE_HASH))
-        return DOCUMENT_OTHER_TYPE;
     const void *value = entry_value(entry);
-    if (definition->is_json) {
-        size_t size = json_document_size(value);
-        reading->path_work_left = json_work_allowed(size);
-        reading->size_left = (int64_t)(SEARCH_VALUES_SIZE_BASE + SEARCH_VALUES_SIZE_FACTOR * size);
-    }
     for (; reading->field_index < end; reading->field_index++) {
         reading->field = &definition->fields[reading->field_index];
         if (definition->is_json ? read_json_field(reading, value) : read_hash_field(reading, value))
@@ -369,7 +439,12 @@ enum document_result search_document_read(struct search_document *document,
                                           struct search_error *error)
 {
     struct key_reading reading = { .document = document, .wall_ms = wall_ms, .error = error };
-    enum document_result result = read_fields(&reading, definition, entry, definition->field_count);
+    if (!begin(&reading, definition, entry)) return DOCUMENT_OTHER_TYPE;
+    enum document_result result = DOCUMENT_READ;
+    if (definition->filter.expression != NULL)
+        result = apply_filter(&reading, &definition->filter, entry);
+    if (result == DOCUMENT_READ)
+        result = read_fields(&reading, definition, entry, definition->field_count);
     if (result == DOCUMENT_READ && definition->score_field.size > 0)
         read_score(&reading, definition, entry);
     if (result == DOCUMENT_READ && definition->language_field.size > 0)
@@ -387,6 +462,7 @@ enum document_result search_document_read_field(struct search_document *document
     struct key_reading reading = {
         .document = document, .field_index = field, .wall_ms = wall_ms, .error = &error
     };
+    if (!begin(&reading, definition, entry)) return DOCUMENT_OTHER_TYPE;
     return read_fields(&reading, definition, entry, (size_t)field + 1);
 }
 
@@ -397,8 +473,7 @@ const char *search_document_read_language(struct search_document *document,
     if (definition->language_field.size == 0) return NULL;
     struct search_error error;
     struct key_reading reading = { .document = document, .wall_ms = wall_ms, .error = &error };
-    if (read_fields(&reading, definition, entry, 0) == DOCUMENT_READ)
-        read_language(&reading, definition, entry);
+    if (begin(&reading, definition, entry)) read_language(&reading, definition, entry);
     return document->language;
 }
 

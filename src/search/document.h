@@ -19,7 +19,7 @@ struct search_document {
     size_t value_count;
     time_ms expiry_ms; /* of the key, or EXPIRY_NONE */
     /* The last millisecond in which all these values hold, if one expires by itself; or TIME_NEVER.
-     * It is set after DOCUMENT_BAD too, since the bad value may be the one that expires. */
+     * It is set for a key that stays out too, since the reason for that may expire. */
     time_ms due_ms;
     bool has_score; /* SCORE_FIELD has a number that is not negative */
     float score;
@@ -31,6 +31,7 @@ struct search_document {
 enum document_result {
     DOCUMENT_READ,
     DOCUMENT_OTHER_TYPE, /* the key is no document of this index */
+    DOCUMENT_FILTERED,   /* FILTER is false for the key */
     DOCUMENT_BAD,        /* a value keeps the key out of the index: `error` says which */
 };
 

@@ -23,8 +23,7 @@ static const char *const index_flag_names[] = { "NOOFFSETS", "NOHL",          "N
                                                 "NOFREQS",   "MAXTEXTFIELDS", NULL };
 
 /* Each of these would change results. */
-static const char *const refused_options[] = { "FILTER", "TEMPORARY", "PAYLOAD_FIELD", "INDEXALL",
-                                               NULL };
+static const char *const refused_options[] = { "TEMPORARY", "PAYLOAD_FIELD", "INDEXALL", NULL };
 static const char *const refused_types[] = { "GEOSHAPE", NULL };
 
 #define TYPE_BIT(type) (1u << (type))
@@ -410,6 +409,10 @@ static bool read_option(struct search_definition *definition, struct arguments *
         return arguments_text(arguments, "SCORE_FIELD", &definition->score_field);
     } else if (arguments_accept(arguments, "LANGUAGE_FIELD")) {
         return arguments_text(arguments, "LANGUAGE_FIELD", &definition->language_field);
+    } else if (arguments_accept(arguments, "FILTER")) {
+        if (!arguments_text(arguments, "FILTER", &definition->filter.text)) return false;
+        if (definition->filter.text.size == 0)
+            return arguments_fail(arguments, "Syntax error: FILTER is empty");
     } else if (arguments_accept(arguments, "PREFIX")) {
         return read_prefixes(definition, arguments);
     } else {
@@ -541,6 +544,7 @@ static void put_options(struct writer *writer, const struct search_definition *d
     put_text(writer, "ON", definition->is_json ? BYTES("JSON") : BYTES("HASH"));
     if (definition->prefix_count > 1 || definition->prefixes[0].size > 0)
         put_list(writer, "PREFIX", definition->prefixes, definition->prefix_count);
+    if (definition->filter.text.size > 0) put_text(writer, "FILTER", definition->filter.text);
     if (strcmp(words->name, WORDS_DEFAULT_LANGUAGE) != 0)
         put_text(writer, "LANGUAGE", bytes_text(words->name));
     if (definition->language_field.size > 0)

@@ -95,8 +95,12 @@ static void reply_key_rules(struct call *call, const struct search_definition *d
     reply_array(put(&pairs, "prefixes"), definition->prefix_count);
     for (size_t i = 0; i < definition->prefix_count; i++)
         reply_bytes(call, definition->prefixes[i]);
+    if (definition->filter.text.size > 0)
+        reply_bytes(put(&pairs, "filter"), definition->filter.text);
     if (strcmp(definition->words.name, WORDS_DEFAULT_LANGUAGE) != 0)
         reply_simple(put(&pairs, "default_language"), definition->words.name);
+    if (definition->language_field.size > 0)
+        reply_bytes(put(&pairs, "language_field"), definition->language_field);
     reply_double(put(&pairs, "default_score"), definition->score);
     if (definition->score_field.size > 0)
         reply_bytes(put(&pairs, "score_field"), definition->score_field);

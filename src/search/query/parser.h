@@ -106,8 +106,8 @@ struct query_node *query_parse_fuzzy(struct query_parser *parser);
 /* These begin after the opening bracket, and at the operator. */
 struct query_node *query_parse_tags(struct query_parser *parser, const struct search_field *field);
 struct query_node *query_parse_range(struct query_parser *parser, const struct search_field *field);
-/* A circle is told from a range by its four values. */
-bool query_circle_follows(const struct query_parser *parser);
+/* Counts the values in brackets, up to four. They tell a circle from a range. */
+unsigned query_count_values(const struct query_parser *parser);
 struct query_node *query_parse_circle(struct query_parser *parser,
                                       const struct search_field *field);
 struct query_node *query_parse_comparison(struct query_parser *parser,

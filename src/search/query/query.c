@@ -158,7 +158,10 @@ static struct query_node *parse_brackets(struct query_parser *parser, struct byt
         return field != NULL ? query_parse_vector_range(parser, field) : NULL;
     }
     lexer->at = start;
-    if (query_circle_follows(parser))
+    /* Three values are neither form, and are a syntax error whatever the field is. */
+    unsigned count = query_count_values(parser);
+    if (count == 3) return query_parse_range(parser, NULL);
+    if (count == 4)
         return query_parse_circle(parser, parser_field(parser, name, offset, FIELD_GEO, false));
     return query_parse_range(parser, parser_field(parser, name, offset, FIELD_NUMERIC, false));
 }

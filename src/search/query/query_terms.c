@@ -379,16 +379,16 @@ struct query_node *query_circle(struct query_parser *parser, const struct search
     return node;
 }
 
-bool query_circle_follows(const struct query_parser *parser)
+unsigned query_count_values(const struct query_parser *parser)
 {
     struct lexer ahead = parser->lexer;
-    for (int i = 0; i < 4; i++) {
+    for (unsigned count = 0; count < 4; count++) {
         lexer_skip_space(&ahead);
         size_t size = lexer_number(&ahead).size;
         if (lexer_accept(&ahead, "$")) size += lexer_name(&ahead).size;
-        if (size == 0) return false;
+        if (size == 0) return count;
     }
-    return true;
+    return 4;
 }
 
 struct query_node *query_parse_circle(struct query_parser *parser, const struct search_field *field)

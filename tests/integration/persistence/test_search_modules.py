@@ -187,9 +187,10 @@ class RedisFiles(Case):
                         "WEIGHT 2.5 NOSTEM WITHSUFFIXTRIE INDEXEMPTY INDEXMISSING SORTABLE UNF "
                         "NOINDEX g TAG SEPARATOR | CASESENSITIVE WITHSUFFIXTRIE INDEXEMPTY "
                         "SORTABLE",
+            (0, "filter"): "ON HASH FILTER @n>0 SCHEMA n NUMERIC",
             (0, "places"): "ON HASH LANGUAGE_FIELD l SCHEMA p GEO INDEXMISSING",
             (0, "docs"): "ON JSON SCHEMA $.g AS g TAG"})
-        self.check_reasons(reasons, filter="FILTER", payload="PAYLOAD_FIELD", brief="TEMPORARY",
+        self.check_reasons(reasons, payload="PAYLOAD_FIELD", brief="TEMPORARY",
                            similar="synonyms", sound="PHONETIC", tongue="LANGUAGE", small="INT8",
                            shape="GEOSHAPE", svs="SVS", odd="nor can 1 after it")
 

@@ -35,6 +35,8 @@ static void expect_stored(const struct search_definition *definition, const char
 /* The second column is a stored format: later releases must read each of these lines. */
 static const char *const stored[][2] = {
     { "i schema t text", "i ON HASH SCHEMA t TEXT" },
+    { "i filter @n>5&&@__key!=@x PREFIX 1 k SCHEMA n NUMERIC",
+      "i ON HASH PREFIX 1 k FILTER @n>5&&@__key!=@x SCHEMA n NUMERIC" },
     { "i language_field l SCHEMA p geo indexmissing sortable",
       "i ON HASH LANGUAGE_FIELD l SCHEMA p GEO INDEXMISSING SORTABLE" },
     { "i PREFIX 0 LANGUAGE English SCORE 1.0 WITHOFFSETS SCHEMA t TEXT WEIGHT 1.0 NOSUFFIXTRIE g "
@@ -98,7 +100,9 @@ static const char *const refused[][2] = {
     { "i SCHEMA v VECTOR FLAT 2 DIM 32769", "from 1 to 32768" },
     { "i SCHEMA v VECTOR FLAT 2 M 4", "Unknown argument `M` (argument 7)" },
     { "i SCHEMA v VECTOR FLAT 2 TYPE INT8", "`INT8` is not supported" },
-    { "i FILTER x SCHEMA t TEXT", "Unsupported argument `FILTER`" },
+    { "i FILTER @a>@b+ SCHEMA t TEXT", "Syntax error at offset 6" },
+    { "i FILTER oak(@t) SCHEMA t TEXT", "Unknown function name 'oak'" },
+    { "i LANGUAGE chinese SCHEMA t TEXT", "Invalid language `chinese`" },
     { "i temporary 5 SCHEMA t TEXT", "Unsupported argument `TEMPORARY`" },
     { "i SCHEMA p GEOSHAPE", "Unsupported argument `GEOSHAPE`" },
     { "i SCHEMA t TEXT PHONETIC dm:en", "Unsupported argument `PHONETIC`" },

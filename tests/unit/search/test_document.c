@@ -29,15 +29,25 @@ static void tear_down(void)
 
 TEST_FIXTURE(set_up, tear_down);
 
-static void define(const char *type, const char *schema)
+static void define_filtered(const char *type, const char *filter, const char *schema)
 {
-    struct bytes argv[200] = { BYTES("i"), BYTES("ON"), bytes_text(type), BYTES("SCHEMA") };
-    size_t argc = 4;
+    struct bytes argv[200] = { BYTES("i"), BYTES("ON"), bytes_text(type) };
+    size_t argc = 3;
+    if (filter != NULL) {
+        argv[argc++] = BYTES("FILTER");
+        argv[argc++] = bytes_text(filter);
+    }
+    argv[argc++] = BYTES("SCHEMA");
     for (struct bytes rest = bytes_text(schema); bytes_next_part(&rest, ' ', &argv[argc]);) argc++;
     struct search_error error;
     search_definition_destroy(definition);
     definition = search_definition_create(argv, argc, &error);
     ck_assert_msg(definition != NULL, "%s", error.text);
+}
+
+static void define(const char *type, const char *schema)
+{
+    define_filtered(type, NULL, schema);
 }
 
 static const struct entry *store(enum value_type type, void *value)
@@ -78,6 +88,7 @@ static const char *read_at(const struct entry *entry, time_ms wall_ms)
     enum document_result result =
         search_document_read(&document, definition, entry, wall_ms, &error);
     if (result == DOCUMENT_OTHER_TYPE) return "other type";
+    if (result == DOCUMENT_FILTERED) return "filtered";
     if (result == DOCUMENT_BAD) buffer_append_text(&shown, error.text);
     for (size_t i = 0; i < document.value_count; i++) show(&document.values[i]);
     buffer_append_byte(&shown, '\0');
@@ -185,6 +196,50 @@ TEST(a_key_of_another_type_is_no_document)
 {
     define("HASH", "f TAG");
     ck_assert_str_eq(read_at(store_json("{}"), 0), "other type");
+}
+
+static const char *const filters[][2] = {
+    { "@a == 9 && @b == 10 && @__key == 'k'", "0:9;1:10;" },
+    { "@a < @b", "0:9;1:10;" },
+    { "@a > 9", "filtered" },
+    { "@kind == 'H\ten'", "0:9;1:10;" },
+    { "@kind == 'h\ten'", "filtered" },
+    { "@none > 0 || @none <= 0 || exists(@none)", "filtered" },
+    { "@kind + 1", "FILTER has failed" },
+};
+
+TEST_LOOP(a_filter_reads_hashes_and_json_alike, 0, COUNT_OF(filters))
+{
+    struct hash *hash = hash_create();
+    set(&hash, "x", BYTES("9"), HASH_EXPIRY_NONE);
+    set(&hash, "b", BYTES("10"), HASH_EXPIRY_NONE);
+    set(&hash, "kind", BYTES("H\ten"), HASH_EXPIRY_NONE);
+    struct bytes expected = bytes_text(filters[_i][1]);
+    define_filtered("HASH", filters[_i][0], "x AS a NUMERIC b NUMERIC");
+    ck_assert(bytes_starts_with(bytes_text(read_at(store(VALUE_HASH, hash), 0)), expected));
+
+    const char *json = "{\"x\":9,\"b\":[10],\"kind\":\"H\\ten\",\"none\":null}";
+    define_filtered("JSON", filters[_i][0], "$.x AS a NUMERIC $.b AS b NUMERIC");
+    ck_assert(bytes_starts_with(bytes_text(read_at(store_json(json), 0)), expected));
+}
+
+TEST(a_filter_takes_a_boolean_as_a_number_and_comes_before_the_fields)
+{
+    define_filtered("JSON", "@$.on", "$.n AS f NUMERIC");
+    ck_assert_str_eq(read_at(store_json("{\"on\":true,\"n\":1}"), 0), "0:1;");
+    ck_assert_str_eq(read_at(store_json("{\"on\":false,\"n\":\"x\"}"), 0), "filtered");
+}
+
+TEST(a_key_is_due_when_a_field_of_the_filter_expires)
+{
+    define_filtered("HASH", "!exists(@hidden)", "f TAG");
+    struct hash *hash = hash_create();
+    set(&hash, "f", BYTES("x"), HASH_EXPIRY_NONE);
+    set(&hash, "hidden", BYTES("1"), 50);
+    const struct entry *entry = store(VALUE_HASH, hash);
+    ck_assert_str_eq(read_at(entry, 50), "filtered");
+    ck_assert_int_eq(document.due_ms, 50);
+    ck_assert_str_eq(read_at(entry, 51), "0:x;");
 }
 
 TEST(one_field_is_read_without_the_others)

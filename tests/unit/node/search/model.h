@@ -26,13 +26,14 @@ static inline struct name key_name(int key)
 struct model_index {
     const char *name;
     bool is_json;
-    const char *prefixes; /* as FT.CREATE takes them */
+    const char *prefixes; /* as FT.CREATE takes them, with any FILTER */
     int first_key, end_key;
+    const char *filtered_tag; /* FILTER keeps the keys with this one out; NULL: there is none */
 };
 
 static const struct model_index model_indexes[] = {
     { "all", false, "", 0, KEY_COUNT },
-    { "some", false, "PREFIX 3 a a1 b", 0, 20 },
+    { "some", false, "PREFIX 3 a a1 b FILTER \"@t!='xx'\"", 0, 20, "xx" },
     { "json", true, "PREFIX 3 d b c", 10, KEY_COUNT },
 };
 #define INDEX_COUNT ((int)COUNT_OF(model_indexes))
@@ -89,6 +90,8 @@ static inline struct model_document model_read(const struct node *node, uint32_t
 
     char text[32], *end;
     model_field(entry, "t", wall_ms, document.t);
+    if (index->filtered_tag != NULL && strcmp(document.t, index->filtered_tag) == 0)
+        return document;
     model_field(entry, "w", wall_ms, document.w);
     if (model_field(entry, "v", wall_ms, text) >= 0) {
         float element;
