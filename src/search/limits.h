@@ -46,7 +46,7 @@
 #define SEARCH_EDITS_MAX        3
 #define SEARCH_PATTERN_SIZE_MAX 256
 /* The bytes of HIGHLIGHT's tags and of SUMMARIZE's separator, which a reply repeats. */
-#define SEARCH_MARK_SIZE_MAX KIB
+#define SEARCH_MARK_SIZE_MAX 1024
 /* LIMIT's offset plus its count, KNN's k, and the tags of FT.TAGVALS. */
 #define SEARCH_ROWS_MAX 1000000
 /* The bytes of one reply to FT.SEARCH. */
