@@ -29,7 +29,7 @@ struct part_page part_widen(struct search_request *request)
         .k = request->has_knn ? request->k : UINT64_MAX,
         .is_descending = request->order != ORDER_BY_KEY && request->is_descending,
         .ranks_twice = search_scan_ranks_twice(request),
-        .width = 1 + (uint64_t)request->has_sort_keys + request->has_content,
+        .width = search_request_row_width(request),
     };
     /* Which of a shard's k nearest are among the nearest of all shows only in the merge. */
     if (page.limit > 0) request->limit = page.ranks_twice ? page.k : page.offset + page.limit;
@@ -195,7 +195,7 @@ bool part_read(struct bytes text, struct query_part *part)
     const struct part_page *page = &part->page;
     /* With this limit on totals, no sum over a cluster's shards overflows. */
     return !codec.is_broken && body_size == codec.rest.size && part->total <= UINT64_MAX >> 17 &&
-           page->offset <= SEARCH_ROWS_MAX && page->limit <= SEARCH_ROWS_MAX && page->width <= 3;
+           page->offset <= SEARCH_ROWS_MAX && page->limit <= SEARCH_ROWS_MAX && page->width <= 4;
 }
 
 bool parts_agree(const struct query_part *parts, size_t count)

@@ -350,11 +350,15 @@ static void write_row(struct result_page *page, const struct search_row *row)
 {
     struct call *call = page->call;
     const struct search_request *request = page->request;
-    size_t part_count = (size_t)request->has_sort_keys + request->has_content;
-    const struct entry *entry = part_count > 0 ? find_entry(page, row->key) : NULL;
-    if (!page->is_flat) reply_map(call, 2 + part_count);
+    bool reads_key = request->has_sort_keys || request->has_content;
+    const struct entry *entry = reads_key ? find_entry(page, row->key) : NULL;
+    if (!page->is_flat) reply_map(call, 1 + search_request_row_width(request));
     write_label(page, "id");
     reply_bytes(call, row->key);
+    if (request->has_scores) {
+        write_label(page, "score");
+        reply_double(call, row->score);
+    }
     if (request->has_sort_keys) {
         write_label(page, "sortkey");
         write_sort_key(page, row, entry);
@@ -398,7 +402,7 @@ static void write_tail(struct call *call, bool is_flat, uint64_t total)
 static void write_page(struct result_page *page, const struct search_scan *scan)
 {
     size_t count = search_scan_row_count(scan);
-    size_t width = 1 + (size_t)page->request->has_sort_keys + page->request->has_content;
+    size_t width = search_request_row_width(page->request);
     write_head(page->call, page->is_flat, search_scan_total(scan), count, width);
     for (size_t i = 0; i < count && goes_on(page); i++) {
         struct search_row row = search_scan_row_at(scan, i);

@@ -24,6 +24,11 @@ static inline struct bytes term_text(const struct search_term *term)
     return bytes_of(term->text, term->size);
 }
 
+static inline const struct search_term *term_of_postings(const struct postings *postings)
+{
+    return (const void *)((const char *)postings - offsetof(struct search_term, postings));
+}
+
 /* Orders terms by their texts; a pair_tie_break. */
 int term_compare(const void *a, const void *b);
 /* Frees a term that no dictionary has. `bytes` is the sum that counts the memory (counted.h). */

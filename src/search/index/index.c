@@ -12,6 +12,8 @@
  * field, so that no phrase spans two elements of an array. */
 #define VALUE_GAP   100
 #define SCRATCH_MAX KIB
+/* A higher WEIGHT counts as this, so that the lengths of all documents have an exact sum. */
+#define TEXT_WEIGHT_MAX 1000000
 
 struct word_batch {
     struct {
@@ -41,6 +43,7 @@ struct search_index *search_index_create(const struct search_definition *definit
         }
         if (field->type != FIELD_TEXT) continue;
         unsigned text = field->text_index;
+        index->text_weights[text] = (uint32_t)MIN(MAX(field->weight, 1), TEXT_WEIGHT_MAX);
         while (text >> index->field_bits != 0) index->field_bits++;
         if (!(field->flags & FIELD_NOSTEM))
             index->stemmed_fields.bits[text / 64] |= (uint64_t)1 << text % 64;
@@ -102,6 +105,17 @@ static void add_posting(struct search_index *index, struct search_term *term, ui
     index->record_count++;
 }
 
+static void add_word(struct search_index *index, struct search_term *word, uint64_t place)
+{
+    struct postings *postings = &word->postings;
+    uint64_t weight = index->text_weights[index_field_of(index, place)];
+    uint64_t before = postings->last_id > index->docs.last_id ? postings->last_frequency : 0;
+    postings->last_frequency = (uint32_t)MIN(before + weight, UINT32_MAX);
+    index->next_size.length += weight;
+    index->next_size.frequency_max = MAX(index->next_size.frequency_max, before + weight);
+    add_posting(index, word, place);
+}
+
 static void flush_words(struct search_index *index, struct word_batch *batch, int64_t *work)
 {
     for (size_t i = 0; i < batch->count && index->words.table != NULL; i++) {
@@ -118,7 +132,7 @@ static void flush_words(struct search_index *index, struct word_batch *batch, in
         terms[i] = find_or_add_term(index, &index->words, batch->words[i].hash, text, work);
         postings_prefetch_end(&terms[i]->postings);
     }
-    for (size_t i = 0; i < batch->count; i++) add_posting(index, terms[i], batch->words[i].place);
+    for (size_t i = 0; i < batch->count; i++) add_word(index, terms[i], batch->words[i].place);
     batch->count = batch->texts_size = 0;
 }
 
@@ -141,7 +155,7 @@ static void add_words(struct search_index *index, const struct search_field *fie
         if (batch.count == WORD_BATCH_MAX || text.size > sizeof(batch.texts) - batch.texts_size)
             flush_words(index, &batch, work);
         if (text.size > sizeof(batch.texts)) {
-            add_posting(index, find_or_add_term(index, &index->words, hash, text, work), place);
+            add_word(index, find_or_add_term(index, &index->words, hash, text, work), place);
             continue;
         }
         if (index->words.table != NULL) table_prefetch_bucket(index->words.table, hash);
@@ -223,6 +237,7 @@ static void add_records(struct search_index *index, const struct search_document
                         int64_t *work)
 {
     uint64_t position = 0;
+    index->next_size = (struct doc_size){ 0 };
     for (size_t i = 0; i < document->value_count; i++) {
         const struct search_value *value = &document->values[i];
         const struct search_field *field = &index->definition->fields[value->field];
@@ -256,6 +271,15 @@ static void put_vectors(struct search_index *index, const struct search_document
 
 /* Each value is hashed with the digest of those before it in the key. The rest of that key is
  * secret, so a client cannot make a change that goes unnoticed, and chance does once in 2^64. */
+static uint64_t digest_value(const struct search_index *index, uint64_t digest, uint32_t field,
+                             struct bytes value)
+{
+    struct hash_key key = index->docs.rules.hash_key;
+    key.words[0] ^= digest;
+    key.words[1] ^= field;
+    return hash_bytes(&key, value);
+}
+
 static uint64_t digest_values(const struct search_index *index,
                               const struct search_document *document, int64_t *work)
 {
@@ -266,13 +290,11 @@ static uint64_t digest_values(const struct search_index *index,
         const struct search_value *value = &document->values[i];
         bool is_number = index->definition->fields[value->field].type == FIELD_NUMERIC;
         struct bytes bytes = is_number ? bytes_of(&value->number, sizeof(double)) : value->text;
-        struct hash_key key = index->docs.rules.hash_key;
-        key.words[0] ^= digest;
-        key.words[1] ^= value->field;
-        digest = hash_bytes(&key, bytes);
+        digest = digest_value(index, digest, value->field, bytes);
         *work -= 2 + (int64_t)bytes.size / 32;
     }
-    return digest;
+    if (!document->has_score) return digest;
+    return digest_value(index, digest, DOC_SCORE_FIELD, bytes_of(&document->score, sizeof(float)));
 }
 
 static bool can_keep_id(const struct search_index *index, const struct search_doc *doc,
@@ -304,6 +326,7 @@ void search_index_put(struct search_index *index, struct bytes key, uint32_t slo
     }
     uint64_t records_before = index->record_count;
     add_records(index, document, work);
+    facts.size = index->next_size;
     facts.record_count = index->record_count - records_before;
     if (index->has_vectors) put_vectors(index, document, old == NULL ? 0 : old->id, work);
     doc_table_add(&index->docs, &facts, old, document, index->definition->fields);

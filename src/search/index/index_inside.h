@@ -33,6 +33,7 @@ struct search_index {
      * reads those of its words, in the fields that are stemmed. */
     struct pair_tree stems;
     struct text_fields stemmed_fields;
+    uint32_t text_weights[SEARCH_TEXT_FIELDS_MAX];
     unsigned field_bits;        /* of a place */
     struct field_index *fields; /* owned */
     size_t field_count;
@@ -41,16 +42,23 @@ struct search_index {
 
     /* A record is an occurrence of a word, a tag or a number. */
     uint64_t record_count, term_count;
-    size_t record_bytes;   /* of those, with their terms and trees */
-    uint64_t version;      /* rises whenever postings may move */
-    time_ms last_scan_ms;  /* the latest wall time of any scan */
-    struct buffer scratch; /* for one word or tag */
+    size_t record_bytes;       /* of those, with their terms and trees */
+    uint64_t version;          /* rises whenever postings may move */
+    time_ms last_scan_ms;      /* the latest wall time of any scan */
+    struct buffer scratch;     /* for one word or tag */
+    struct doc_size next_size; /* of the document whose records are being written */
 
     struct index_sweep sweep;
     uint64_t next_dropped_id; /* of the walk that kills the documents of dropped slots, or 0 */
     /* Terms that have left their dictionary, by their deaths. Open scans may point at them. */
     struct pair_tree retired_terms;
 };
+
+/* The text_index of the field in which a word stands. */
+static inline uint64_t index_field_of(const struct search_index *index, uint64_t place)
+{
+    return place & (((uint64_t)1 << index->field_bits) - 1);
+}
 
 /* These keys are in the order of the numbers, and both zeros have the same. */
 static inline uint64_t index_number_key(double number)

@@ -10,6 +10,8 @@
 #define CHUNK_SIZE_MIN (2 * KIB)
 /* With so many of a term's postings between two ids of a list, skipping begins to pay. */
 #define DENSITY_RATIO_MAX 64
+/* So many terms, as of a word and its stem, are looked at one by one faster than through a heap. */
+#define FEW_TERMS_MAX 16
 
 struct arena_chunk {
     struct arena_chunk *next;
@@ -106,6 +108,41 @@ static void skip_by_bitmap(struct iterator_context *context, struct search_itera
     all->next = term->term.cursor.posting.id;
 }
 
+static bool has_few_terms(const struct search_iterator *iterator)
+{
+    if (iterator->kind != ITERATOR_OR) return iterator->kind == ITERATOR_TERM;
+    return iterator->node->first_child == NULL && iterator->group.count <= FEW_TERMS_MAX;
+}
+
+/* Returns the first id from `id` on that any of those terms has, in whichever field. */
+static inline uint64_t seek_terms(struct iterator_context *context,
+                                  struct search_iterator *iterator, uint64_t id)
+{
+    if (iterator->kind == ITERATOR_TERM) return seek(context, iterator, id, 0).id;
+    uint64_t first = ID_END;
+    for (uint32_t i = 0; i < iterator->group.count; i++) {
+        struct search_iterator *term = iterator->group.children[i];
+        if (term->term.cursor.posting.id < id) seek(context, term, id, 0);
+        first = MIN(first, term->term.cursor.posting.id);
+    }
+    return first;
+}
+
+/* The cursors of the two rarest words leapfrog to the next id that both have, which costs half as
+ * much as asking for each id between. That is wasted on an AND that is asked only now and then. */
+static void skip_by_terms(struct iterator_context *context, struct search_iterator *all,
+                          uint64_t demand)
+{
+    struct search_iterator **children = all->group.children;
+    if (all->group.count < 2 || demand < all->estimate / 4) return;
+    if (!has_few_terms(children[0]) || !has_few_terms(children[1])) return;
+    while (all->next != ID_END && (*context->work -= 3) > 0) {
+        uint64_t id = seek_terms(context, children[0], all->next);
+        all->next = id == ID_END ? id : seek_terms(context, children[1], id);
+        if (all->next == id) return;
+    }
+}
+
 static enum iterator_answer ask_and(struct iterator_context *context, struct search_iterator *all,
                                     uint64_t id, uint64_t demand)
 {
@@ -120,6 +157,7 @@ static enum iterator_answer ask_and(struct iterator_context *context, struct sea
             all->group.at = 0;
             all->next = all->group.bound;
             skip_by_bitmap(context, all);
+            skip_by_terms(context, all, demand);
             return answer;
         }
         if (*context->work <= 0) return ANSWER_OPEN;

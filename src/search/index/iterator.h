@@ -85,7 +85,7 @@ struct iterator_context {
 static inline bool iterator_is_in_fields(const struct iterator_context *context,
                                          const struct text_fields *fields, uint64_t place)
 {
-    uint64_t field = place & (((uint64_t)1 << context->index->field_bits) - 1);
+    uint64_t field = index_field_of(context->index, place);
     return fields == NULL || fields->bits[field / 64] >> field % 64 & 1;
 }
 

@@ -17,13 +17,12 @@ static void add_vector_scan(struct search_matches *matches, const struct query_v
     size_t count = matches->vector_scan_count++;
     if ((count & (count + 1)) == 0)
         matches->vector_scans =
-            memory_realloc(matches->vector_scans, (2 * count + 1) * sizeof(struct vector_scan *));
-    matches->vector_scans[count] = scan_vectors(matches, vector);
+            memory_realloc(matches->vector_scans, (2 * count + 1) * sizeof(struct query_scan));
+    matches->vector_scans[count] = (struct query_scan){ vector, scan_vectors(matches, vector) };
 }
 
 static void add_range_scans(struct search_matches *matches, const struct query_node *node)
 {
-    if (node->kind == QUERY_OPTIONAL) return;
     if (node->kind == QUERY_VECTOR_RANGE) add_vector_scan(matches, &node->vector);
     for (const struct query_node *child = node->first_child; child != NULL; child = child->next)
         add_range_scans(matches, child);
@@ -31,7 +30,7 @@ static void add_range_scans(struct search_matches *matches, const struct query_n
 
 static void begin(struct search_matches *matches)
 {
-    struct vector_scan **scans = matches->vector_scans;
+    const struct query_scan *scans = matches->vector_scans;
     plan_init(&matches->plan, matches->index, &matches->snapshot, matches->request,
               scans == NULL ? NULL : scans + matches->request->distance_count);
     matches->distance_max = INFINITY;
@@ -47,6 +46,8 @@ void matches_init(struct search_matches *matches, struct search_index *index,
     matches->request = request;
     matches->scope = *scope;
     matches->wanted_count = request->k;
+    matches->scores_all = request->has_scores && !request->has_knn;
+    matches->formula = score_formula_of(request->scorer, &index->docs);
     doc_table_begin_snapshot(&index->docs, &matches->snapshot);
     index->last_scan_ms = MAX(index->last_scan_ms, scope->wall_ms);
     /* A scan of vectors is a snapshot too, so all of them begin now. */
@@ -61,10 +62,11 @@ void matches_init(struct search_matches *matches, struct search_index *index,
 
 void matches_fini(struct search_matches *matches)
 {
+    scores_destroy(matches->scores);
     plan_fini(&matches->plan);
     nearest_fini(&matches->nearest);
     for (size_t i = 0; i < matches->vector_scan_count; i++)
-        vector_scan_destroy(matches->vector_scans[i]);
+        vector_scan_destroy(matches->vector_scans[i].scan);
     memory_free(matches->vector_scans);
     vector_scan_destroy(matches->knn);
     doc_table_end_snapshot(&matches->snapshot);
@@ -72,6 +74,9 @@ void matches_fini(struct search_matches *matches)
 
 void matches_rewind(struct search_matches *matches)
 {
+    scores_destroy(matches->scores);
+    matches->scores = NULL;
+    matches->awaits_score = false;
     plan_fini(&matches->plan);
     nearest_fini(&matches->nearest);
     matches->has_tried_graph = matches->is_partial = false;
@@ -173,8 +178,8 @@ static enum iterator_answer check_next(struct search_matches *matches, struct se
                                        int64_t *work)
 {
     struct search_plan *plan = &matches->plan;
-    *match = (struct search_match){ matches->batch_docs[matches->batch_at],
-                                    matches->batch[matches->batch_at].distance };
+    *match = (struct search_match){ .doc = matches->batch_docs[matches->batch_at],
+                                    .distance = matches->batch[matches->batch_at].distance };
     enum iterator_answer answer =
         plan->filter == NULL ? ANSWER_YES
                              : iterator_ask(&plan->context, plan->filter, match->doc->id, 0);
@@ -185,21 +190,43 @@ static enum iterator_answer check_next(struct search_matches *matches, struct se
     return has_vector ? ANSWER_YES : ANSWER_NO;
 }
 
+static enum match_result result_of_unfinished(enum plan_state state, struct search_error *error)
+{
+    if (state == PLAN_MORE) return MATCH_PAUSED;
+    snprintf(error->text, sizeof(error->text),
+             "The query's affixes, patterns, fuzzy terms, stems and slops expand to more "
+             "than %d words or tags",
+             SEARCH_EXPANSIONS_MAX);
+    return MATCH_FAILED;
+}
+
+enum match_result matches_score(struct search_matches *matches, struct search_match *match,
+                                int64_t *work, struct search_error *error)
+{
+    if (matches->scores == NULL) matches->scores = scores_create(&matches->plan, &matches->formula);
+    enum plan_state state = scores_step(matches->scores, match->doc, &match->score, work);
+    return state == PLAN_DONE ? MATCH_FOUND : result_of_unfinished(state, error);
+}
+
+static enum match_result score_last(struct search_matches *matches, struct search_match *match,
+                                    int64_t *work, struct search_error *error)
+{
+    ensure(matches->knn == NULL);
+    *match = (struct search_match){ .doc = matches->batch_docs[matches->batch_at - 1] };
+    enum match_result result = matches_score(matches, match, work, error);
+    matches->awaits_score = result != MATCH_FOUND;
+    return result;
+}
+
 enum match_result matches_next(struct search_matches *matches, struct search_match *match,
                                int64_t *work, struct search_error *error)
 {
     if (matches->plan.root == NULL) {
         enum plan_state state = plan_step(&matches->plan, work);
-        if (state == PLAN_MORE) return MATCH_PAUSED;
-        if (state == PLAN_TOO_MANY_EXPANSIONS) {
-            snprintf(error->text, sizeof(error->text),
-                     "The query's affixes, patterns, fuzzy terms, stems and slops expand to more "
-                     "than %d words or tags",
-                     SEARCH_EXPANSIONS_MAX);
-            return MATCH_FAILED;
-        }
+        if (state != PLAN_DONE) return result_of_unfinished(state, error);
     }
     matches->plan.context.work = work;
+    if (matches->awaits_score) return score_last(matches, match, work, error);
     if (matches->knn != NULL && !matches->has_tried_graph && !try_graph(matches, work))
         return MATCH_PAUSED;
     if (matches->nearest_at < matches->nearest.hit_count) {
@@ -208,7 +235,8 @@ enum match_result matches_next(struct search_matches *matches, struct search_mat
     }
     do {
         if (matches->batch_at < matches->batch_count) {
-            if (check_next(matches, match, work) == ANSWER_YES) return MATCH_FOUND;
+            if (check_next(matches, match, work) == ANSWER_YES)
+                return matches->scores_all ? score_last(matches, match, work, error) : MATCH_FOUND;
         } else if (matches->id > matches->snapshot.last_id) {
             return MATCH_END;
         } else {
@@ -223,7 +251,8 @@ double matches_distance(struct search_matches *matches, const struct search_doc 
 {
     const struct query_vector *vector = matches->request->distances[index];
     double distance;
-    if (!vector_scan_distance(matches->vector_scans[index], doc->id, &distance, work)) return NAN;
+    if (!vector_scan_distance(matches->vector_scans[index].scan, doc->id, &distance, work))
+        return NAN;
     if (vector == &matches->request->knn) return distance;
     /* A document that another branch of an OR has found may be outside the radius. */
     const struct query_node *range =

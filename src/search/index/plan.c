@@ -244,6 +244,14 @@ static uint64_t count_range(struct search_plan *plan, const struct query_node *n
     return count;
 }
 
+static struct vector_scan *find_vector_scan(const struct search_plan *plan,
+                                            const struct query_vector *vector)
+{
+    const struct query_scan *found = plan->vector_scans;
+    while (found->vector != vector) found++;
+    return found->scan;
+}
+
 static struct search_iterator *begin_node(struct search_plan *plan, const struct query_node *node)
 {
     static const enum iterator_kind kinds[] = {
@@ -265,7 +273,7 @@ static struct search_iterator *begin_node(struct search_plan *plan, const struct
     } else if (node->kind == QUERY_VECTOR_RANGE) {
         /* A distance costs the most, so an AND should ask for it last. */
         iterator->estimate = doc_count(plan) + 1;
-        iterator->vectors = *plan->vector_scans++;
+        iterator->vectors = find_vector_scan(plan, &node->vector);
     } else if (node->kind != QUERY_NONE) {
         iterator->is_planned = false;
         iterator->group.next_node = node->first_child;
@@ -321,6 +329,13 @@ static enum plan_state complete(struct search_plan *plan, struct search_iterator
     return PLAN_DONE;
 }
 
+enum plan_state plan_clause(struct search_plan *plan, const struct query_node *node,
+                            struct search_iterator **iterator)
+{
+    if (*iterator == NULL) *iterator = begin_node(plan, node);
+    return complete(plan, iterator);
+}
+
 /* True when `plan->keys` has the documents of INKEYS. */
 static bool list_keys(struct search_plan *plan)
 {
@@ -367,7 +382,7 @@ static void split_off_filter(struct search_plan *plan)
 
 void plan_init(struct search_plan *plan, const struct search_index *index,
                const struct doc_snapshot *snapshot, const struct search_request *request,
-               struct vector_scan **vector_scans)
+               const struct query_scan *vector_scans)
 {
     *plan = (struct search_plan){ .context = { .index = index, .snapshot = snapshot },
                                   .request = request,
@@ -386,8 +401,7 @@ enum plan_state plan_step(struct search_plan *plan, int64_t *work)
 {
     ensure(plan->root == NULL);
     plan->context.work = work;
-    if (plan->query == NULL) plan->query = begin_node(plan, plan->request->query);
-    enum plan_state state = complete(plan, &plan->query);
+    enum plan_state state = plan_clause(plan, plan->request->query, &plan->query);
     if (state != PLAN_DONE) return state;
     if (plan->has_keys && !list_keys(plan)) return PLAN_MORE;
 

@@ -5,6 +5,12 @@
 
 #include "search/index/iterator.h"
 
+/* The scan that measures distances from one vector of a query. */
+struct query_scan {
+    const struct query_vector *vector;
+    struct vector_scan *scan;
+};
+
 struct search_plan {
     struct iterator_context context;
     /* A document matches if both say so. `filter` may be NULL. It cannot skip and reads documents,
@@ -14,7 +20,7 @@ struct search_plan {
 
     /* The rest is private. */
     const struct search_request *request;
-    struct vector_scan **vector_scans; /* borrowed; for each VECTOR_RANGE that is still to come */
+    const struct query_scan *vector_scans; /* borrowed */
     struct search_iterator *query, *keys;
     size_t key_index, expansion_count;
     /* While ANDs with a slop or an order are open, the children of `words` are the terms of all
@@ -23,14 +29,17 @@ struct search_plan {
     struct search_iterator words;
 };
 
-/* Borrows all arguments. `vector_scans` has one for each VECTOR_RANGE, in the order of the text,
- * except for those in optional clauses. */
+/* Borrows all arguments. `vector_scans` has one for each VECTOR_RANGE. */
 void plan_init(struct search_plan *plan, const struct search_index *index,
                const struct doc_snapshot *snapshot, const struct search_request *request,
-               struct vector_scan **vector_scans);
+               const struct query_scan *vector_scans);
 void plan_fini(struct search_plan *plan);
 
 enum plan_state { PLAN_MORE, PLAN_DONE, PLAN_TOO_MANY_EXPANSIONS };
 enum plan_state plan_step(struct search_plan *plan, int64_t *work);
+/* Plans one clause of the request alone, with the context's work. `*iterator` is NULL at first. The
+ * caller completes a clause before it begins another. */
+enum plan_state plan_clause(struct search_plan *plan, const struct query_node *node,
+                            struct search_iterator **iterator);
 
 #endif

@@ -27,11 +27,6 @@ struct postings_draft {
     uint64_t dead_count, dead_doc_count; /* of what was left out */
 };
 
-static bool is_below(struct posting a, struct posting b)
-{
-    return a.id < b.id || (a.id == b.id && a.place < b.place);
-}
-
 static size_t encode(uint8_t *into, struct posting posting, uint64_t id_before, bool has_places)
 {
     uint8_t *end = varint_write(into, posting.id - id_before);
@@ -264,12 +259,12 @@ static void enter_block(struct postings_cursor *cursor, struct posting from)
 void postings_seek(struct postings_cursor *cursor, struct posting target, uint64_t version,
                    int64_t *work)
 {
-    if (!is_below(cursor->posting, target)) {
+    if (!posting_is_below(cursor->posting, target)) {
         /* postings_skip_to_bit must not read a block that may have moved. */
         if (cursor->version != version) cursor->at = cursor->end = NULL;
         return;
     }
-    if (cursor->version != version || is_below(cursor->bound, target)) {
+    if (cursor->version != version || posting_is_below(cursor->bound, target)) {
         cursor->version = version;
         enter_block(cursor, target);
         *work -= 15;
@@ -278,11 +273,11 @@ void postings_seek(struct postings_cursor *cursor, struct posting target, uint64
     for (;;) {
         const uint8_t *at = cursor->at, *end = cursor->end;
         struct posting posting = cursor->posting;
-        while (at < end && is_below(posting, target)) decode(&at, &posting, has_places);
+        while (at < end && posting_is_below(posting, target)) decode(&at, &posting, has_places);
         *work -= (at - cursor->at) / 8;
         cursor->at = at;
         cursor->posting = posting;
-        if (!is_below(posting, target)) return;
+        if (!posting_is_below(posting, target)) return;
         if (cursor->bound.id == ID_END) break;
         enter_block(cursor, (struct posting){ cursor->bound.id, cursor->bound.place + 1 });
         *work -= 15;

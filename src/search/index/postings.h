@@ -16,6 +16,11 @@ struct posting {
     uint64_t id, place;
 };
 
+static inline bool posting_is_below(struct posting a, struct posting b)
+{
+    return a.id < b.id || (a.id == b.id && a.place < b.place);
+}
+
 /* All zero but for `has_places` is empty. */
 struct postings {
     struct pair_tree blocks;

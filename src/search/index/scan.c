@@ -22,6 +22,7 @@ enum scan_phase {
     SCAN_MATCHING,
     SCAN_RANKING_NEAREST, /* in the order of SORTBY */
     SCAN_SORTING,
+    SCAN_SCORING, /* of rows that go by something else */
     SCAN_FILLING,
     SCAN_FINISHED,
     SCAN_STOPPED, /* by `error` */
@@ -37,6 +38,7 @@ struct search_scan {
     size_t page_size; /* `page` has more rows while spares compete with rewritten ones */
     /* `nearest` is used only if the k nearest are wanted in another order. */
     struct top_rows nearest, ranked, page;
+    struct top_rows by_id; /* the rows of `ranked` that wait for their scores */
     struct search_document document;
     struct buffer text;
     struct search_matches matches;
@@ -70,6 +72,7 @@ struct search_scan *search_scan_create(struct search_index *index,
     scan->page.is_descending = request->order != ORDER_BY_KEY && request->is_descending;
     scan->ranked.is_descending = scan->page.is_descending;
     matches_init(&scan->matches, index, request, scope);
+    scan->matches.scores_all = request->order == ORDER_BY_SCORE && scan->page_size > 0;
     return scan;
 }
 
@@ -78,6 +81,7 @@ static void clear_rows(struct search_scan *scan)
     top_rows_clear(&scan->nearest);
     top_rows_clear(&scan->ranked);
     top_rows_clear(&scan->page);
+    top_rows_clear(&scan->by_id);
 }
 
 void search_scan_destroy(struct search_scan *scan)
@@ -130,9 +134,11 @@ static struct ranked_row rank(struct search_scan *scan, struct search_matches *m
                               struct search_match match, int64_t *work)
 {
     const struct search_request *request = scan->request;
-    struct ranked_row row = { .doc = match.doc };
+    struct ranked_row row = { .doc = match.doc, .score = match.score };
     if (is_nearest_first(request)) {
         row.number = match.distance;
+    } else if (request->order == ORDER_BY_SCORE) {
+        row.number = match.score;
     } else if (request->order == ORDER_BY_DISTANCE) {
         row.number = matches_distance(matches, match.doc, request->order_index, work);
     } else if (request->order == ORDER_BY_FIELD) {
@@ -210,10 +216,39 @@ static bool rank_nearest(struct search_scan *scan, int64_t *work)
 {
     while (scan->nearest.first < scan->nearest.count) {
         struct ranked_row row = scan->nearest.rows[scan->nearest.first++];
-        struct search_match match = { row.doc, row.number };
+        struct search_match match = { .doc = row.doc, .distance = row.number };
         top_rows_offer(&scan->ranked, rank(scan, &scan->matches, match, work), work);
         if (--*work <= 0) return false;
     }
+    return true;
+}
+
+/* Scores are found by rising ids, so the rows that may reach the page are put in that order too. */
+static bool score_rows(struct search_scan *scan, int64_t *work)
+{
+    struct top_rows *ranked = &scan->ranked, *by_id = &scan->by_id;
+    size_t offset = scan->request->offset;
+    if (!scan->request->has_scores || scan->matches.scores_all || ranked->count <= offset)
+        return true;
+    by_id->count_max = ranked->count - offset;
+    top_rows_reserve(by_id, by_id->count_max);
+    while (by_id->count < by_id->count_max) {
+        struct ranked_row row = { .place = offset + by_id->count };
+        row.doc = ranked->rows[row.place].doc;
+        row.number = (double)(uint64_t)row.doc->id;
+        top_rows_offer(by_id, row, work);
+        if (--*work <= 0) return false;
+    }
+    if (!top_rows_sort(by_id, work)) return false;
+    while (by_id->first < by_id->count) {
+        struct search_match match = { .doc = by_id->rows[by_id->first].doc };
+        enum match_result result = matches_score(&scan->matches, &match, work, &scan->error);
+        if (result == MATCH_FAILED) scan->phase = SCAN_STOPPED;
+        if (result != MATCH_FOUND) return false;
+        ranked->rows[by_id->rows[by_id->first++].place].score = match.score;
+        if (*work <= 0) return false;
+    }
+    top_rows_clear(by_id);
     return true;
 }
 
@@ -267,6 +302,7 @@ static bool run_phase(struct search_scan *scan, int64_t *work)
     case SCAN_MATCHING: return match_some(scan, work);
     case SCAN_RANKING_NEAREST: return rank_nearest(scan, work);
     case SCAN_SORTING: return top_rows_sort(&scan->ranked, work);
+    case SCAN_SCORING: return score_rows(scan, work);
     case SCAN_FILLING: return fill_page(scan, work);
     default: ensure_unreachable();
     }
@@ -312,19 +348,21 @@ static struct search_index *index_rewritten(struct search_scan *scan,
 
 /* A rewritten row stays if it still matches, with its new values. That is decided in one step, or a
  * key that is written all the time would never be returned. In an index of just those rows, the
- * step costs about as much as indexing them did. */
+ * step costs about as much as indexing them did. That index has other statistics, so a row keeps
+ * its score. */
 static void check_rewritten(struct search_scan *scan, const struct search_scope *now)
 {
     size_t *rewritten = memory_alloc(scan->page.count * sizeof(*rewritten));
     struct search_index *copy = index_rewritten(scan, now, rewritten);
     struct search_matches matches;
     matches_init(&matches, copy, scan->request, now);
-    matches.plan.has_keys = false;
+    matches.plan.has_keys = matches.scores_all = false;
     int64_t work = SEARCH_ANY_WORK;
     struct search_match match;
     enum match_result result;
     while ((result = matches_next(&matches, &match, &work, &scan->error)) == MATCH_FOUND) {
         struct ranked_row *row = &scan->page.rows[rewritten[match.doc->id - 1]];
+        match.score = row->score;
         struct ranked_row renewed = rank(scan, &matches, match, &work);
         measure(&matches, &renewed, &work);
         renewed.doc = row->doc;
@@ -377,7 +415,7 @@ bool search_scan_rows_hold(struct search_scan *scan, time_ms wall_ms)
         return false;
     }
     bool goes_by_key = scan->request->order == ORDER_BY_KEY && !scan->request->has_knn;
-    if (!has_rewritten || goes_by_key) return true;
+    if (!has_rewritten || goes_by_key || scan->request->order == ORDER_BY_SCORE) return true;
     top_rows_sort_again(page);
     /* Each round takes further spares, so the rounds end however the keys are written. */
     size_t outranked_count = count_outranked(scan);
@@ -410,5 +448,5 @@ struct search_row search_scan_row_at(const struct search_scan *scan, size_t inde
     const struct ranked_row *row = &scan->page.rows[index];
     struct bytes text =
         row->text != NULL ? bytes_of(row->text->data, row->text->size) : BYTES_EMPTY;
-    return (struct search_row){ doc_key(row->doc), row->distances, row->number, text };
+    return (struct search_row){ doc_key(row->doc), row->distances, row->number, text, row->score };
 }

@@ -14,7 +14,7 @@ struct request_reader {
     struct query_parser parser;
     const char *language; /* NULL: that of the index */
     bool is_verbatim;
-    bool has_no_content;
+    bool has_no_content, has_scorer;
     size_t sort_at; /* the place of SORTBY's field among the arguments; 0: there is none */
     struct node_list filters;
     struct search_marked_fields *marked; /* of the HIGHLIGHT or SUMMARIZE that came last */
@@ -290,16 +290,20 @@ static bool read_slop(struct request_reader *reader)
 
 static bool read_scorer(struct request_reader *reader)
 {
-    static const char *const names[] = { [SCORER_BM25STD] = "BM25STD", [SCORER_TFIDF] = "TFIDF" };
+    static const char *const names[] = {
+        [SCORER_TFIDF] = "TFIDF",     [SCORER_TFIDF_DOCNORM] = "TFIDF.DOCNORM",
+        [SCORER_BM25STD] = "BM25STD", [SCORER_BM25] = "BM25",
+        [SCORER_DISMAX] = "DISMAX",   [SCORER_DOCSCORE] = "DOCSCORE",
+    };
     struct bytes name;
     if (!arguments_text(&reader->arguments, "SCORER", &name)) return false;
     for (size_t i = 0; i < COUNT_OF(names); i++) {
         if (!bytes_equal(name, bytes_text(names[i]))) continue;
         reader->parser.request->scorer = (enum search_scorer)i;
+        reader->has_scorer = true;
         return true;
     }
-    return arguments_fail(&reader->arguments, "No such scorer %s: Eir has BM25STD and TFIDF",
-                          search_shown(name).text);
+    return arguments_fail(&reader->arguments, "No such scorer %s", search_shown(name).text);
 }
 
 static bool read_sort(struct request_reader *reader)
@@ -431,10 +435,36 @@ static bool find_order(struct search_request *request, const struct search_defin
     return true;
 }
 
+/* Whether a clause says which of its matches are better. */
+static bool is_ranked(const struct query_node *node)
+{
+    if (node->kind == QUERY_NOT) return false;
+    if (node->kind == QUERY_WORD || node->kind == QUERY_OPTIONAL || node->weight != 1) return true;
+    for (const struct query_node *child = node->first_child; child != NULL; child = child->next)
+        if (is_ranked(child)) return true;
+    return false;
+}
+
+/* A mere filter goes by key. Its scores would differ only by the lengths of texts that it does not
+ * ask about, and by each shard's statistics. */
+static void choose_default_order(struct request_reader *reader)
+{
+    struct search_request *request = reader->parser.request;
+    if (request->has_knn) return;
+    if (!request->has_scores && !reader->has_scorer &&
+        reader->parser.definition->score_field.size == 0 && !is_ranked(request->query))
+        return;
+    request->order = ORDER_BY_SCORE;
+    request->is_descending = true;
+}
+
 /* SORTBY is resolved last, since it may name a distance of the query. */
 static bool resolve_sort(struct request_reader *reader)
 {
-    if (reader->sort_at == 0) return true;
+    if (reader->sort_at == 0) {
+        choose_default_order(reader);
+        return true;
+    }
     struct query_parser *parser = &reader->parser;
     struct bytes name = reader->arguments.argv[reader->sort_at];
     if (find_order(parser->request, parser->definition, name)) return true;

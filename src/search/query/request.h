@@ -87,6 +87,7 @@ enum search_order {
     ORDER_BY_KEY, /* or nearest first, with KNN. Every order breaks its ties by key */
     ORDER_BY_FIELD,
     ORDER_BY_DISTANCE,
+    ORDER_BY_SCORE, /* always descending, and never with KNN */
 };
 
 struct search_returned {
@@ -94,7 +95,14 @@ struct search_returned {
     struct bytes name;       /* in the reply */
 };
 
-enum search_scorer { SCORER_TFIDF, SCORER_BM25STD };
+enum search_scorer {
+    SCORER_TFIDF,
+    SCORER_TFIDF_DOCNORM,
+    SCORER_BM25STD,
+    SCORER_BM25,
+    SCORER_DISMAX,
+    SCORER_DOCSCORE,
+};
 
 /* The fields of a reply that HIGHLIGHT or SUMMARIZE applies to. */
 struct search_marked_fields {
@@ -146,6 +154,12 @@ struct search_request {
     size_t size;                  /* of its blocks */
     struct request_block *blocks; /* private: all that the request points to lies in these */
 };
+
+/* The values that a row has in a flat reply. */
+static inline size_t search_request_row_width(const struct search_request *request)
+{
+    return 1 + (size_t)request->has_scores + request->has_sort_keys + request->has_content;
+}
 
 /* Reads the arguments of FT.SEARCH, from the query on. A query without DIALECT gets dialect 1's
  * rules if `is_dialect_1`. NULL: `error` says why, and names the place. */

@@ -524,13 +524,14 @@ static void ask_query(void)
     model_query_print(&query, 0, &text);
     if (order == BY_DISTANCE) buffer_printf(&text, "=>[KNN %zu @v $p]", k);
 
+    /* Words would go by score. This scorer gives all documents the same, and ties go by key. */
+    const char *sort = order == BY_NUMBER ? "SORTBY n" : is_wide ? "SCORER DOCSCORE" : "";
     ORDER(side, "SELECT %u", db);
     const struct resp_value *reply =
         ask(side,
             "FT.SEARCH %s '%.*s' NOCONTENT %s LIMIT %zu %zu PARAMS 2 p \"\\x00\\x00\\x80\\x3f\" "
             "DIALECT 2",
-            index->name, (int)text.size, text.data, order == BY_NUMBER ? "SORTBY n" : "", offset,
-            limit);
+            index->name, (int)text.size, text.data, sort, offset, limit);
     buffer_fini(&text);
     if (reply->type == RESP_ERROR) {
         EXPECT(side == REPLICA && !is_replica_in_step()); /* a full sync has come in between */
@@ -578,11 +579,16 @@ static void check_slow_query(int side)
 {
     struct slow_query *slow = &trial.slow[side];
     const struct search_scan *scan = search_run_scan(slow->run);
-    uint64_t rows = 0;
+    uint64_t rows = 0, bit_before = 0;
+    double score_before = 0;
     for (size_t i = 0; i < search_scan_row_count(scan); i++) {
         struct bytes name = search_scan_row_at(scan, i).key;
+        double score = search_scan_row_at(scan, i).score;
         uint64_t bit = UINT64_C(1) << (10 * (name.data[0] - 'a') + name.data[1] - '0');
-        EXPECT(bit > rows);
+        EXPECT(i == 0 || score < score_before || (score == score_before && bit > bit_before));
+        EXPECT(!(rows & bit));
+        score_before = score;
+        bit_before = bit;
         rows |= bit;
     }
     if (getenv("EIR_TRACE") != NULL)

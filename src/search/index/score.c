@@ -1,0 +1,300 @@
+/* Summing the shares of the clauses that match a document.
+ *
+ * Like an iterator, a clause may leave a question open when the work is used up. It keeps its sum
+ * meanwhile, and looks at the work only after it has got on. */
+#include "search/index/score.h"
+
+#include "base/ensure.h"
+#include "base/memory.h"
+#include "search/index/score_clause.h"
+#include "search/index/word_distance.h"
+#include <float.h>
+
+struct search_scores {
+    struct search_plan plan; /* its arena owns the clauses */
+    struct score_formula formula;
+    struct score_clause *root;
+    uint64_t demand; /* at least the number of documents that will be asked for */
+    bool uses_positions;
+    bool has_too_many_expansions;
+
+    /* These are for the document that is being asked for. */
+    uint64_t id;
+    struct doc_size size;
+    struct operand_positions positions;
+    struct doc_frequency frequency;
+};
+
+struct search_scores *scores_create(const struct search_plan *plan,
+                                    const struct score_formula *formula)
+{
+    struct search_scores *scores = memory_alloc(sizeof(*scores));
+    *scores = (struct search_scores){ .formula = *formula, .demand = plan->root->estimate };
+    plan_init(&scores->plan, plan->context.index, plan->context.snapshot, plan->request,
+              plan->vector_scans);
+    scores->root = score_clause_create_root(&scores->plan);
+    enum score_kind kind = scores->root->kind;
+    scores->uses_positions =
+        score_uses_distance(formula) && (kind == SCORE_ALL_OF || kind == SCORE_ANY_OF);
+    return scores;
+}
+
+void scores_destroy(struct search_scores *scores)
+{
+    if (scores == NULL) return;
+    plan_fini(&scores->plan);
+    operand_positions_fini(&scores->positions);
+    doc_frequency_fini(&scores->frequency);
+    memory_free(scores);
+}
+
+/* ---- Sums ---- */
+
+/* A heap hands out its clauses in an order that depends on the documents before. Shares of single
+ * precision have an exact sum in any order, so equal documents tie, and then go by key. */
+static inline void add_share(struct score_clause *clause, double share, bool takes_best)
+{
+    share = (float)MIN(share, FLT_MAX);
+    clause->sum = takes_best ? MAX(clause->sum, share) : clause->sum + share;
+}
+
+/* Only the best of an affix's words counts, or a short affix would outweigh all other clauses. */
+static inline bool takes_best(const struct search_scores *scores, const struct score_clause *clause)
+{
+    if (clause->kind == SCORE_ALL_OF) return false;
+    return scores->formula.scorer == SCORER_DISMAX ||
+           (clause->kind == SCORE_TERMS && clause->node->match != MATCH_EXACT);
+}
+
+static inline double weight_of(const struct score_clause *clause)
+{
+    return MIN(clause->node->weight, FLT_MAX);
+}
+
+/* ---- Terms ---- */
+
+/* False: the work is used up. Most words of an affix are in no match, and never need their own. */
+static bool find_idf(struct search_scores *scores, struct term_group group, double *idf)
+{
+    if (!doc_frequency_step(&scores->frequency, &scores->plan.context, group)) return false;
+    *idf = score_idf(&scores->formula, scores->frequency.result);
+    return true;
+}
+
+/* A frequency is that in all fields, whichever the clause names. */
+static inline void count_occurrence(struct search_scores *scores, struct score_clause *term,
+                                    uint64_t place)
+{
+    const struct iterator_context *context = &scores->plan.context;
+    const struct search_index *index = context->index;
+    bool matches = iterator_is_in_fields(context, term->iterator->term.fields, place);
+    term->found_count |= matches;
+    if (term->node->kind != QUERY_WORD) {
+        term->sum = 1;
+        return;
+    }
+    uint32_t weight = index->text_weights[index_field_of(index, place)];
+    term->sum += weight;
+    if (term->is_in_stem && iterator_is_in_fields(context, &index->stemmed_fields, place)) {
+        term->parent->stem->frequency += MAX(weight / 5, 1);
+        term->parent->stem->matches |= matches;
+    }
+    if (scores->uses_positions && term->seen_count < WORD_POSITIONS_MAX) {
+        operand_positions_add(&scores->positions, term->operand, place >> index->field_bits);
+        term->seen_count++;
+    }
+}
+
+/* As in RediSearch, the weight of a word does not apply to what only its stem finds. */
+static inline double share_of_term(struct search_scores *scores, struct score_clause *term)
+{
+    const struct postings *postings = term->iterator->term.cursor.postings;
+    double share = score_term(&scores->formula, term->idf, term->sum, scores->size);
+    if (term->node->weight == 1) return share;
+    bool is_stem = term->parent->stem != NULL &&
+                   !bytes_equal(term_text(term_of_postings(postings)), term->node->text);
+    return is_stem ? share : share * weight_of(term);
+}
+
+static enum iterator_answer ask_term(struct search_scores *scores, struct score_clause *term)
+{
+    struct iterator_context *context = &scores->plan.context;
+    struct postings_cursor *cursor = &term->iterator->term.cursor;
+    uint64_t id = scores->id, version = context->index->version;
+    postings_seek(cursor, (struct posting){ id, 0 }, version, context->work);
+    while (cursor->posting.id == id) {
+        count_occurrence(scores, term, cursor->posting.place);
+        postings_seek(cursor, (struct posting){ id, cursor->posting.place + 1 }, version,
+                      context->work);
+        if (--*context->work <= 0) return ANSWER_OPEN;
+    }
+    bool has_share = term->found_count > 0 && term->is_own_term;
+    if (has_share && isnan(term->idf) &&
+        !find_idf(scores, (struct term_group){ &cursor->postings, 1, NULL }, &term->idf))
+        return ANSWER_OPEN;
+    term->next = cursor->posting.id;
+    term->sum = has_share ? share_of_term(scores, term) : 0;
+    return term->found_count > 0 ? ANSWER_YES : ANSWER_NO;
+}
+
+/* False: the work is used up. */
+static bool add_stem(struct search_scores *scores, struct score_clause *word)
+{
+    struct score_stem *stem = word->stem;
+    if (isnan(stem->idf) && !find_idf(scores, stem->words, &stem->idf)) return false;
+    add_share(word, score_term(&scores->formula, stem->idf, stem->frequency, scores->size),
+              takes_best(scores, word));
+    return true;
+}
+
+/* ---- Groups ---- */
+
+static enum iterator_answer ask(struct search_scores *scores, struct score_clause *clause);
+
+/* Puts the first clause in its place in the heap. Returns how many levels it has sunk. */
+static inline unsigned sink_first(struct score_clause **heap, size_t count)
+{
+    struct score_clause *sinking = heap[0];
+    size_t at = 0;
+    unsigned levels = 0;
+    for (size_t child; (child = 2 * at + 1) < count; at = child, levels++) {
+        child += child + 1 < count && heap[child + 1]->next < heap[child]->next;
+        if (heap[child]->next >= sinking->next) break;
+        heap[at] = heap[child];
+    }
+    heap[at] = sinking;
+    return levels;
+}
+
+static enum iterator_answer ask_any(struct search_scores *scores, struct score_clause *any)
+{
+    struct score_clause **heap = any->children;
+    int64_t *work = scores->plan.context.work;
+    while (any->count > 0 && heap[0]->next <= scores->id) {
+        enum iterator_answer answer = ask(scores, heap[0]);
+        if (answer == ANSWER_OPEN) return answer;
+        if (answer == ANSWER_YES) add_share(any, heap[0]->sum, takes_best(scores, any));
+        any->found_count += answer == ANSWER_YES;
+        *work -= 1 + sink_first(heap, any->count);
+        if (*work <= 0) return ANSWER_OPEN;
+    }
+    if (any->stem != NULL && any->stem->matches && !add_stem(scores, any)) return ANSWER_OPEN;
+    if (any->kind == SCORE_OPTIONAL) return ANSWER_YES;
+    any->next = any->count > 0 ? heap[0]->next : ID_END;
+    return any->found_count > 0 ? ANSWER_YES : ANSWER_NO;
+}
+
+static enum iterator_answer ask_all(struct search_scores *scores, struct score_clause *all)
+{
+    while (all->found_count < all->count) {
+        struct score_clause *child = all->children[all->found_count];
+        enum iterator_answer answer = ask(scores, child);
+        if (answer == ANSWER_NO) all->next = child->next;
+        if (answer != ANSWER_YES) return answer;
+        add_share(all, child->sum, false);
+        all->found_count++;
+        if (--*scores->plan.context.work <= 0) return ANSWER_OPEN;
+    }
+    return ANSWER_YES;
+}
+
+static double share_of_filter(const struct search_scores *scores, const struct query_node *node)
+{
+    if (node->kind == QUERY_NOT || node->kind == QUERY_VECTOR_RANGE) return 0;
+    if (node->kind != QUERY_ALL) return score_filter(&scores->formula);
+    /* Before KNN, the star only says that there is no filter. */
+    return scores->plan.request->has_knn ? 0 : score_term(&scores->formula, 1, 1, scores->size);
+}
+
+/* ---- Any clause ---- */
+
+static inline void begin_document(struct search_scores *scores, struct score_clause *clause)
+{
+    clause->id = scores->id;
+    clause->is_tested = clause->iterator == NULL || clause->kind == SCORE_TERM;
+    clause->found_count = clause->seen_count = 0;
+    clause->first_position = (uint32_t)scores->positions.count;
+    clause->sum = 0;
+    if (clause->stem == NULL) return;
+    clause->stem->frequency = 0;
+    clause->stem->matches = false;
+}
+
+static inline enum iterator_answer ask_by_kind(struct search_scores *scores,
+                                               struct score_clause *clause)
+{
+    if (!clause->is_tested) {
+        enum iterator_answer answer =
+            iterator_ask(&scores->plan.context, clause->iterator, scores->id, scores->demand);
+        if (answer == ANSWER_NO) clause->next = clause->iterator->next;
+        if (answer != ANSWER_YES) return answer;
+        clause->is_tested = true;
+    }
+    switch (clause->kind) {
+    case SCORE_TERM: return ask_term(scores, clause);
+    case SCORE_ALL_OF: return ask_all(scores, clause);
+    case SCORE_FILTER: clause->sum = share_of_filter(scores, clause->node); return ANSWER_YES;
+    default: return ask_any(scores, clause);
+    }
+}
+
+static enum iterator_answer ask(struct search_scores *scores, struct score_clause *clause)
+{
+    if (clause->next > scores->id) return ANSWER_NO;
+    if (!clause->is_planned) {
+        enum plan_state state = score_clause_plan(&scores->plan, clause);
+        scores->has_too_many_expansions = state == PLAN_TOO_MANY_EXPANSIONS;
+        if (state != PLAN_DONE) return ANSWER_OPEN;
+        clause->is_planned = true;
+    }
+    if (clause->id != scores->id) begin_document(scores, clause);
+    enum iterator_answer answer = ask_by_kind(scores, clause);
+    if (answer == ANSWER_OPEN) return answer;
+    clause->next = MAX(clause->next, scores->id + 1);
+    if (answer == ANSWER_NO)
+        scores->positions.count = clause->first_position;
+    else if (clause->kind != SCORE_TERM && clause->kind != SCORE_TERMS)
+        clause->sum *= weight_of(clause);
+    return answer;
+}
+
+/* ---- The document ---- */
+
+/* Operands that have no distance count as if each stood next to the one before. */
+static double distance_of_operands(struct search_scores *scores, int64_t *work)
+{
+    uint32_t count = scores->root->found_count;
+    if (!scores->uses_positions || count < 2) return 1;
+    double distance = operand_positions_distance(&scores->positions, work);
+    return distance > 0 ? distance : count - 1;
+}
+
+static double score_of_doc(const struct search_scores *scores, const struct search_doc *doc)
+{
+    const struct search_definition *definition = scores->plan.context.index->definition;
+    double own = definition->score_field.size > 0 ? doc_first_number(doc, DOC_SCORE_FIELD) : NAN;
+    return (float)(isnan(own) ? definition->score : own);
+}
+
+enum plan_state scores_step(struct search_scores *scores, const struct search_doc *doc,
+                            double *score, int64_t *work)
+{
+    ensure(doc->id >= scores->id);
+    scores->plan.context.work = work;
+    if (doc->id != scores->id) {
+        scores->id = doc->id;
+        scores->size = doc_size_of(doc);
+        scores->positions.count = 0;
+    }
+    if (scores->formula.scorer != SCORER_DOCSCORE) {
+        enum iterator_answer answer = ask(scores, scores->root);
+        if (scores->has_too_many_expansions) return PLAN_TOO_MANY_EXPANSIONS;
+        if (answer == ANSWER_OPEN) return PLAN_MORE;
+        ensure(answer == ANSWER_YES);
+    }
+    *score =
+        score_total(&scores->formula, scores->root->sum, score_of_doc(scores, doc), scores->size) /
+        distance_of_operands(scores, work);
+    *work -= 2;
+    return PLAN_DONE;
+}

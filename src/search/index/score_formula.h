@@ -1,0 +1,80 @@
+/* The formulas of the scorers. They give the numbers of RediSearch 2.10, so that a threshold that
+ * an application has chosen there keeps its meaning. */
+#ifndef EIR_SEARCH_INDEX_SCORE_FORMULA_H
+#define EIR_SEARCH_INDEX_SCORE_FORMULA_H
+
+#include "search/index/doc_table.h"
+#include "search/query/request.h"
+#include <math.h>
+
+/* BM25's constants: how soon a frequency saturates, and how much a document's length matters. */
+#define BM25_K1 1.2
+#define BM25_B  0.5
+
+/* The scorer, and the statistics of the index when the scan began. */
+struct score_formula {
+    enum search_scorer scorer;
+    double doc_count, mean_length;
+};
+
+static inline struct score_formula score_formula_of(enum search_scorer scorer,
+                                                    const struct doc_table *docs)
+{
+    uint64_t count = table_count(docs->by_key);
+    return (struct score_formula){ scorer, (double)(count - docs->dropped_count),
+                                   (double)docs->length_sum / (double)MAX(count, 1) };
+}
+
+/* The inverse document frequency of a term that so many documents have. An estimate may lie outside
+ * of what is possible, and must not make the result negative. */
+static inline double score_idf(const struct score_formula *formula, double doc_frequency)
+{
+    double all = formula->doc_count, some = fmax(fmin(doc_frequency, all), 1);
+    if (formula->scorer == SCORER_BM25STD) return log(1 + (all - some + 0.5) / (some + 0.5));
+    return floor(log2(1 + (all + 1) / some));
+}
+
+/* The share of a term that occurs in the document with this frequency. */
+static inline double score_term(const struct score_formula *formula, double idf, double frequency,
+                                struct doc_size size)
+{
+    double length = formula->mean_length;
+    switch (formula->scorer) {
+    case SCORER_BM25STD:
+        length = length > 0 ? (double)size.length / length : 1;
+        return idf * (BM25_K1 + 1) * frequency /
+               (frequency + BM25_K1 * (1 - BM25_B + BM25_B * length));
+    case SCORER_BM25:
+        return idf * frequency / (frequency + BM25_K1 * (1 - BM25_B + BM25_B * length));
+    case SCORER_DISMAX: return frequency;
+    default: return idf * frequency;
+    }
+}
+
+/* The share of a clause without terms, such as a range. */
+static inline double score_filter(const struct score_formula *formula)
+{
+    return formula->scorer != SCORER_BM25STD;
+}
+
+/* Whether words that stand far apart lower the score (word_distance.h). */
+static inline bool score_uses_distance(const struct score_formula *formula)
+{
+    return formula->scorer == SCORER_TFIDF || formula->scorer == SCORER_TFIDF_DOCNORM ||
+           formula->scorer == SCORER_BM25;
+}
+
+/* The document's score, from the sum of the shares. */
+static inline double score_total(const struct score_formula *formula, double sum, double doc_score,
+                                 struct doc_size size)
+{
+    switch (formula->scorer) {
+    case SCORER_TFIDF: return sum * doc_score / (double)MAX(size.frequency_max, 1);
+    case SCORER_TFIDF_DOCNORM: return sum * doc_score / (double)MAX(size.length, 1);
+    case SCORER_DISMAX: return sum;
+    case SCORER_DOCSCORE: return doc_score;
+    default: return sum * doc_score;
+    }
+}
+
+#endif
