@@ -19,6 +19,7 @@ fuzz_harnesses = [
   ['engine', commands_dep],
   ['events', node_dep, '5000'],
   ['functions', [commands_dep, script_dep]],
+  ['graph_cache', [admin_dep, test_lib_dep], '1000'],
   ['group', cluster_dep],
   ['health_report', cluster_dep],
   ['proxy_report', cluster_dep],

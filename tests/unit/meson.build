@@ -60,6 +60,6 @@ endforeach
 
 # For tools/builds, which tries the distances on another processor without compiling all of search.
 executable('unit_distance', 'search/test_distance.c',
-  objects: search_lib.extract_objects('vector/distance.c', 'vector/distance_avx2.c', 'vector/distance_avx512.c', 'vector/distance_neon.c'),
+  objects: search_lib.extract_objects('vector/code_products.c', 'vector/distance.c', 'vector/distance_avx2.c', 'vector/distance_avx512.c', 'vector/distance_neon.c'),
   include_directories: [src_inc, tests_inc], dependencies: [base_dep, check_dep], link_with: unit_main,
   c_args: ['-include', 'lib/unit.h'] + test_c_args, build_by_default: false)

@@ -182,6 +182,8 @@ float graph_distance(const struct vector_graph *graph, uint32_t a, uint32_t b, i
 float graph_search_distance(const struct graph_search *search, uint32_t node, int64_t *work);
 /* Expands the `reach` nearest nodes on the present level. True: none of them is left. */
 bool graph_search_level(struct graph_search *search, size_t reach, int64_t *work);
+/* The reach on a level that the search only passes through. */
+size_t graph_search_reach(const struct graph_search *search);
 void graph_search_descend(struct graph_search *search);
 
 /* ---- Links: graph_link.c ---- */

@@ -132,7 +132,8 @@ static bool search_some(struct vector_graph *graph, int64_t *work)
     struct graph_search *search = graph->linking.search;
     for (;; graph_search_descend(search)) {
         bool is_own_level = search->level <= graph->linking.level;
-        if (!graph_search_level(search, is_own_level ? search->width : 1, work)) return false;
+        size_t reach = is_own_level ? search->width : graph_search_reach(search);
+        if (!graph_search_level(search, reach, work)) return false;
         if (is_own_level) choose_from_beam(graph, work);
         if (search->level == 0) return true;
     }

@@ -2,7 +2,7 @@
  *
  * Its time goes into waiting for memory. So it first gathers all new neighbours of a node, and
  * fetches their codes ahead of measuring them. One beam serves all levels, of which the upper ones
- * expand only its nearest node, so no node is measured twice. */
+ * expand only its nearest nodes, so no node is measured twice. */
 #include "search/vector/graph_internal.h"
 
 #include "base/ensure.h"
@@ -136,6 +136,14 @@ bool graph_search_level(struct graph_search *search, size_t reach, int64_t *work
     }
 }
 
+/* A greedy descent can end in a cluster beside the right one. The lowest level has links between
+ * clusters only from the time when they were small, and replacements wear those away. So the level
+ * above it is searched more widely. */
+size_t graph_search_reach(const struct graph_search *search)
+{
+    return search->level == 1 ? MIN(2 + search->width / 8, DESCENT_WIDTH) : 1;
+}
+
 /* A node of one level is on all lower ones, so the whole beam can stay. */
 void graph_search_descend(struct graph_search *search)
 {
@@ -188,7 +196,7 @@ bool graph_search_step(struct graph_search *search, int64_t *work)
 {
     if (search->version != search->graph->version) return true;
     for (; search->level > 0; graph_search_descend(search))
-        if (!graph_search_level(search, 1, work)) return false;
+        if (!graph_search_level(search, graph_search_reach(search), work)) return false;
     return graph_search_level(search, search->width, work);
 }
 

@@ -119,7 +119,8 @@ static void gather_neighbours(const struct vector_graph *graph, struct repair *r
     }
 }
 
-/* The list gets its former length back, or else deletions alone would thin the graph out. */
+/* Every new direction gets a link, so that the near ones do not crowd out a long one. The list also
+ * gets its former length back, or else deletions alone would thin the graph out. */
 static void replace_links(const struct vector_graph *graph, struct repair *repair, size_t length,
                           int64_t *work)
 {
@@ -130,7 +131,7 @@ static void replace_links(const struct vector_graph *graph, struct repair *repai
     }
     near_sort(nearest, repair->candidate_count);
     repair->count = graph_choose(graph, nearest, repair->candidate_count, repair->links,
-                                 repair->count, length, work);
+                                 repair->count, links_max(graph, repair->level), work);
     for (size_t i = 0; i < repair->candidate_count && repair->count < length; i++)
         if (is_new_link(repair, near_number(nearest[i])))
             repair->links[repair->count++] = near_number(nearest[i]);

@@ -40,7 +40,7 @@ struct vector_graph;
 struct graph_policy {
     size_t vectors_min;   /* from so many on, a store has a graph */
     bool may_grow;        /* false: graphs only give memory back */
-    bool has_all_vectors; /* no key waits to be read, so a node without a vector is dead */
+    bool has_all_vectors; /* no key waits to be read */
 };
 bool vector_store_has_graph_work(const struct vector_store *store, struct graph_policy policy);
 void vector_store_build(struct vector_store *store, struct graph_policy policy, int64_t *work);

@@ -80,8 +80,9 @@ static enum graph_task next_task(const struct vector_store *store, struct graph_
     if (graph_is_linking(own->graph)) return TASK_LINK;
     if (is_worn_out(store)) return TASK_CLEAR;
     if (own->sample_count < SAMPLE_COUNT) return TASK_SAMPLE;
-    if (graph_takes_claims(own->graph) && own->unlinked_count == 0)
-        return policy.has_all_vectors ? TASK_END_CLAIMS : TASK_NONE;
+    /* Vectors that an AOF has replaced further on would make a good file look foreign. */
+    if (graph_takes_claims(own->graph) && !policy.has_all_vectors) return TASK_NONE;
+    if (graph_takes_claims(own->graph) && own->unlinked_count == 0) return TASK_END_CLAIMS;
 
     bool can_add = own->unlinked_count > 0 && (policy.may_grow || graph_takes_claims(own->graph)) &&
                    graph_stats(own->graph).slot_count < SEARCH_GRAPH_NODES_MAX;

@@ -5,6 +5,7 @@ import os
 import pathlib
 import re
 import shutil
+import struct
 
 import cli
 import eirtest
@@ -104,6 +105,15 @@ class Samples(eirtest.TestCase):
             self.copy_into(server, os.path.join(SAMPLES, "search", name))
             search_indexes.check(self, server.start())
             search_indexes.check(self, server, 2)
+
+    def test_the_cache_file_of_graphs_is_taken(self):
+        server = self.new_server()
+        self.copy_into(server, os.path.join(SAMPLES, "search", "graphs"))
+        server.start()
+        eirtest.wait_until(lambda: b"cached_vectors:1024" in server.call("INFO", "search"))
+        self.assertEqual(server.call("FT.SEARCH", "i", "*=>[KNN 1 @v $p HYBRID_POLICY BATCHES]",
+                                     "NOCONTENT", "PARAMS", 2, "p", struct.pack("<2f", 3, 2),
+                                     "DIALECT", 2), [1, b"67"])
 
     def test_the_time_of_a_shards_indexes_passes_through_an_aof(self):
         server = self.new_server()

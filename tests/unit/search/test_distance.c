@@ -1,6 +1,7 @@
 /* Distances between vectors: each instruction set against the scalar code, and that against known
  * values. tools/builds runs this file for NEON too. */
 #include "base/prng.h"
+#include "search/vector/code_products.h"
 #include "search/vector/distance_sums.h"
 
 #include <float.h>
@@ -202,4 +203,24 @@ TEST(a_sum_that_overflows_both_ways_is_not_nan)
     const double a[] = { 1e300, 1e300 }, b[] = { 1e300, -1e300 };
     ck_assert(!isnan(distance(VECTOR_FLOAT64, METRIC_IP, a, b, 2)));
     ck_assert(!isnan(distance(VECTOR_FLOAT64, METRIC_IP, a, b, 16)));
+}
+
+TEST(each_product_of_codes_is_exact_at_every_length)
+{
+    struct prng prng;
+    prng_init(&prng, 1);
+    int8_t *a_end = (int8_t *)area_create(), *b_end = (int8_t *)area_create();
+    for (size_t count = CODE_STEP; count <= 32768; count += count < 400 ? CODE_STEP : count) {
+        for (int is_extreme = 0; is_extreme < 2; is_extreme++) {
+            int8_t *a = a_end - count, *b = b_end - count;
+            int32_t wanted = 0;
+            for (size_t i = 0; i < count; i++) {
+                a[i] = (int8_t)(is_extreme ? -127 : prng_between(&prng, -127, 127));
+                b[i] = (int8_t)(is_extreme ? -127 : prng_between(&prng, -127, 127));
+                wanted += a[i] * b[i];
+            }
+            for (size_t rank = 0; code_product_at(rank) != NULL; rank++)
+                ck_assert_int_eq(code_product_at(rank)(a, b, count), wanted);
+        }
+    }
 }
