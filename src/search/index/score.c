@@ -20,6 +20,7 @@ struct search_scores {
 
     /* These are for the document that is being asked for. */
     uint64_t id;
+    bool is_summed;
     struct doc_size size;
     struct operand_positions positions;
     struct doc_frequency frequency;
@@ -284,14 +285,17 @@ enum plan_state scores_step(struct search_scores *scores, const struct search_do
     if (doc->id != scores->id) {
         scores->id = doc->id;
         scores->size = doc_size_of(doc);
-        scores->positions.count = 0;
+        scores->positions.count = scores->positions.sorted_count = 0;
+        scores->is_summed = scores->formula.scorer == SCORER_DOCSCORE;
     }
-    if (scores->formula.scorer != SCORER_DOCSCORE) {
+    if (!scores->is_summed) {
         enum iterator_answer answer = ask(scores, scores->root);
         if (scores->has_too_many_expansions) return PLAN_TOO_MANY_EXPANSIONS;
         if (answer == ANSWER_OPEN) return PLAN_MORE;
         ensure(answer == ANSWER_YES);
+        scores->is_summed = true;
     }
+    if (!operand_positions_sort(&scores->positions, work)) return PLAN_MORE;
     *score =
         score_total(&scores->formula, scores->root->sum, score_of_doc(scores, doc), scores->size) /
         distance_of_operands(scores, work);

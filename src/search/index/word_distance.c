@@ -1,13 +1,11 @@
 /* The positions of a query's operands, and the least distances between them. */
 #include "search/index/word_distance.h"
 
+#include "base/ensure.h"
 #include "base/memory.h"
 #include <math.h>
-#include <stdlib.h>
 
 #define OPERAND_SHIFT 48
-/* A short text has so few positions that calling qsort would cost more than sorting them. */
-#define INSERTION_SORT_MAX 24
 
 _Static_assert(PLACE_MAX >> OPERAND_SHIFT == 0, "a position leaves room for an operand");
 
@@ -27,25 +25,19 @@ void operand_positions_add(struct operand_positions *positions, uint16_t operand
     positions->items[positions->count++] = (uint64_t)operand << OPERAND_SHIFT | position;
 }
 
-static int compare_items(const void *first, const void *second)
+/* An insertion sort can stop at any point, and most positions come in order. */
+bool operand_positions_sort(struct operand_positions *positions, int64_t *work)
 {
-    uint64_t a = *(const uint64_t *)first, b = *(const uint64_t *)second;
-    return (a > b) - (a < b);
-}
-
-static void sort_items(uint64_t *items, size_t count, int64_t *work)
-{
-    if (count > INSERTION_SORT_MAX) {
-        qsort(items, count, sizeof(*items), compare_items);
-        *work -= 5 * (int64_t)count;
-        return;
-    }
-    for (size_t i = 1; i < count; i++) {
-        uint64_t item = items[i];
-        size_t at = i;
+    uint64_t *items = positions->items;
+    while (positions->sorted_count < positions->count) {
+        size_t end = positions->sorted_count++, at = end;
+        uint64_t item = items[at];
         for (; at > 0 && items[at - 1] > item; at--) items[at] = items[at - 1];
         items[at] = item;
+        *work -= (int64_t)(end - at + 15) / 16;
+        if (*work <= 0) return false;
     }
+    return true;
 }
 
 /* The positions of one operand are those from `a` to `middle`, and the next one's end at `end`. */
@@ -63,11 +55,12 @@ static uint64_t least_distance(const uint64_t *a, const uint64_t *middle, const 
     return least;
 }
 
-double operand_positions_distance(struct operand_positions *positions, int64_t *work)
+double operand_positions_distance(const struct operand_positions *positions, int64_t *work)
 {
-    uint64_t *items = positions->items;
+    const uint64_t *items = positions->items;
     size_t count = positions->count;
-    sort_items(items, count, work);
+    ensure(positions->sorted_count == count);
+    *work -= (int64_t)count / 8;
     double sum = 0;
     for (size_t before = 0, start = 0, end = 0; start < count; before = start, start = end) {
         while (end < count && (items[end] ^ items[start]) >> OPERAND_SHIFT == 0) end++;

@@ -33,7 +33,8 @@ class OneServer(eirtest.TestCase):
         request = "FT.SEARCH i fox WITHSCORES SORTBY n WITHSORTKEYS RETURN 1 n".split()
         self.assertEqual(server.call(*request), [1, b"k:1", b"0.5", b"#7", [b"n", b"7"]])
         row, = server.client(protocol=3).call(*request)["results"]
-        self.assertEqual(list(row.items())[:3], [("id", b"k:1"), ("score", 0.5), ("sortkey", b"#7")])
+        self.assertEqual(list(row.items())[:3],
+                         [("id", b"k:1"), ("score", 0.5), ("sortkey", b"#7")])
 
     def test_a_change_of_only_the_score_field_changes_the_order(self):
         client = self.start_server().client()
@@ -71,7 +72,8 @@ class Shards(eirtest.TestCase):
         requests = [
             ("FT.SEARCH", "i", *query, "WITHSCORES", "SCORER", scorer, "LIMIT", *page)
             for query in (("fox ~hen",), ("owl | den", "SORTBY", "n", "WITHSORTKEYS"),
-                          ("fox=>[KNN 12 @v $p]", *NEAR), ("fox=>[KNN 9 @v $p]", "SORTBY", "n", *NEAR))
+                          ("fox=>[KNN 12 @v $p]", *NEAR),
+                          ("fox=>[KNN 9 @v $p]", "SORTBY", "n", *NEAR))
             for scorer in ("DISMAX", "DOCSCORE") for page in ((0, 10), (7, 6), (0, 100))]
         for protocol in 2, 3:
             wanted = alone.client(protocol=protocol).pipeline(requests)

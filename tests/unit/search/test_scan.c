@@ -252,7 +252,10 @@ static void add_children(struct model_scan *scan, struct query_node *node, int c
             continue;
         }
         *link = &scan->nodes[scan->node_count++];
-        **link = (struct query_node){ .kind = QUERY_WORD, .text = bytes_text(words[below(4)]) };
+        **link = (struct query_node){ .kind = QUERY_WORD,
+                                      .weight = 1,
+                                      .text = bytes_text(words[below(4)]),
+                                      .text_fields = node->text_fields };
     }
 }
 
@@ -343,6 +346,14 @@ static void choose_request(struct model_scan *scan)
     request->order = (enum search_order)below(2 + (int)request->distance_count);
     if (request->order == ORDER_BY_FIELD) request->order_index = TAG_FIELD + (uint32_t)below(3);
     request->is_descending = request->order != ORDER_BY_KEY && below(2);
+    /* Scores assert that their own tree finds each match. With a weight of 0, all of them tie. */
+    request->has_scores = below(3) == 0;
+    if (request->has_scores && request->order == ORDER_BY_KEY && !request->has_knn &&
+        request->query->kind != QUERY_WORD) {
+        request->query->weight = 0;
+        request->order = ORDER_BY_SCORE;
+        request->is_descending = true;
+    }
     scan->has_slots = below(6) == 0;
     scan->slots[0] = (uint8_t)below(1 << SLOTS);
 }

@@ -1,6 +1,7 @@
 /* Scores against a naive model, which computes each from the words of all documents. The scans run
  * in tiny slices, and between those, keys are written and deleted, and the index is tidied. */
 #include "base/digest.h"
+#include "base/memory.h"
 #include "search/index/scan.h"
 #include "spoken.h"
 #include "types/hash.h"
@@ -526,6 +527,19 @@ TEST(a_common_word_is_estimated_while_it_has_dead_documents_and_is_exact_afterwa
     for (int key = 6001; key < 6010; key++) search_index_remove(the_index, key_of(key));
     search_index_tidy(the_index, &(int64_t){ SEARCH_ANY_WORK });
     check_common_word(5401, 1801, 5900.0 / 5401, 1e-6);
+}
+
+TEST(the_best_ten_of_many_matches_take_little_memory)
+{
+    for (int key = 0; key < 20000; key++)
+        put_text(key, key == 12345 ? "red apple" : "red big apple");
+    int64_t before = memory_used_by_thread(), most = 0;
+    begin_scan(BYTES("red apple"), "WITHSCORES");
+    while (search_scan_step(scan, &(int64_t){ 1000 }, &error) == SCAN_MORE)
+        most = MAX(most, memory_used_by_thread() - before);
+    ck_assert_uint_eq(search_scan_total(scan), 20000);
+    ck_assert(bytes_equal(search_scan_row_at(scan, 0).key, key_of(12345)));
+    ck_assert_int_lt(most, 20000);
 }
 
 TEST(the_documents_of_a_dropped_slot_do_not_count)
