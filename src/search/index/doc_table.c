@@ -22,7 +22,7 @@ struct doc_trailer {
 
 static inline struct doc_trailer trailer_of(const struct search_doc *doc)
 {
-    const uint8_t *at = (const uint8_t *)doc->key + doc->key_size;
+    const uint8_t *at = doc_behind_key(doc);
     varint_read(&at); /* the two numbers of its size */
     varint_read(&at);
     uint64_t record_count = varint_read(&at);
@@ -83,7 +83,6 @@ static struct search_doc *doc_create(const struct doc_facts *facts,
                                      const struct search_document *values,
                                      const struct search_field *fields, size_t *bytes)
 {
-    ensure(facts->key.size <= UINT32_MAX);
     size_t number_count = values->has_score;
     for (size_t i = 0; i < values->value_count; i++)
         number_count += search_type_has_numbers(fields[values->values[i].field].type);
@@ -93,15 +92,16 @@ static struct search_doc *doc_create(const struct doc_facts *facts,
     end = varint_write(varint_write(end, facts->record_count), number_count);
     size_t counts_size = (size_t)(end - counts);
 
-    size_t size = offsetof(struct search_doc, key) + facts->key.size + counts_size +
-                  number_count * NUMBER_SIZE;
-    struct search_doc *doc = counted_alloc(bytes, MAX(size, sizeof(*doc)));
+    uint8_t head[VARINT_SIZE_MAX];
+    size_t head_size = (size_t)(varint_write(head, facts->key.size) - head);
+    size_t size = head_size + facts->key.size + counts_size + number_count * NUMBER_SIZE;
+    struct search_doc *doc = counted_alloc(bytes, sizeof(*doc) + size);
     *doc = (struct search_doc){ .slot = facts->slot,
                                 .digest = facts->digest,
-                                .expiry_ms = facts->expiry_ms,
-                                .key_size = (uint32_t)facts->key.size };
-    if (facts->key.size > 0) memcpy(doc->key, facts->key.data, facts->key.size);
-    char *at = doc->key + facts->key.size;
+                                .expiry_ms = facts->expiry_ms };
+    char *at = (char *)memcpy(doc->data, head, head_size) + head_size;
+    if (facts->key.size > 0) memcpy(at, facts->key.data, facts->key.size);
+    at += facts->key.size;
     memcpy(at, counts, counts_size);
     at += counts_size;
     if (values->has_score) at = write_number(at, DOC_SCORE_FIELD, (double)values->score);
@@ -116,7 +116,7 @@ static struct search_doc *doc_create(const struct doc_facts *facts,
 static void doc_destroy(void *doc, size_t *bytes)
 {
     size_t size = (size_t)(trailer_of(doc).end - (const uint8_t *)doc);
-    counted_free(bytes, doc, MAX(size, sizeof(struct search_doc)));
+    counted_free(bytes, doc, size);
 }
 
 /* ---- The table ---- */

@@ -17,8 +17,9 @@
 /* At one new id in every 3 microseconds, these last for 53 years. */
 #define DOC_ID_BITS 49
 
-/* Behind the key stand four varints: its struct doc_size, and the counts of its records and of its
- * numbers. The numbers follow, each after two bytes that name its field. */
+/* The data begin with the key, after a varint of its size. Four more varints follow: its struct
+ * doc_size, and the counts of its records and of its numbers. Last come the numbers, each after two
+ * bytes that name its field. */
 struct search_doc {
     uint64_t id : DOC_ID_BITS, slot : 14, is_tombstone : 1;
     union {
@@ -26,13 +27,20 @@ struct search_doc {
         uint64_t death;  /* of a tombstone */
     };
     time_ms expiry_ms; /* or TIME_NEVER */
-    uint32_t key_size;
-    char key[];
+    uint8_t data[];
 };
 
 static inline struct bytes doc_key(const struct search_doc *doc)
 {
-    return bytes_of(doc->key, doc->key_size);
+    const uint8_t *at = doc->data;
+    size_t size = varint_read(&at);
+    return bytes_of(at, size);
+}
+
+static inline const uint8_t *doc_behind_key(const struct search_doc *doc)
+{
+    struct bytes key = doc_key(doc);
+    return (const uint8_t *)key.data + key.size;
 }
 
 /* A word counts as often as the weight of its field says. */
@@ -43,7 +51,7 @@ struct doc_size {
 
 static inline struct doc_size doc_size_of(const struct search_doc *doc)
 {
-    const uint8_t *at = (const uint8_t *)doc->key + doc->key_size;
+    const uint8_t *at = doc_behind_key(doc);
     uint64_t length = varint_read(&at);
     return (struct doc_size){ length, varint_read(&at) };
 }

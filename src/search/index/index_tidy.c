@@ -32,7 +32,7 @@ static void kill_next_if_dropped(struct search_index *index, int64_t *work)
     index->next_dropped_id = id + 1;
     struct search_doc *doc = *id_trie_find(&docs->ids, id);
     if (doc->is_tombstone || doc_table_is_live(docs, doc)) return;
-    *work -= 30 + doc->key_size / 16;
+    *work -= 30 + (int64_t)doc_key(doc).size / 16;
     index_kill(index, doc_table_hash(docs, doc_key(doc)), doc);
 }
 

@@ -27,8 +27,9 @@ static inline bool comes_before(const struct top_rows *top, const struct ranked_
     if (!isnan(a->number) != !isnan(b->number)) return !isnan(a->number);
     int order = compare_values(a, b, work);
     if (order != 0) return (order < 0) != top->is_descending;
-    *work -= 1 + a->doc->key_size / 256;
-    return bytes_compare(doc_key(a->doc), doc_key(b->doc)) < 0;
+    struct bytes key = doc_key(a->doc);
+    *work -= 1 + (int64_t)key.size / 256;
+    return bytes_compare(key, doc_key(b->doc)) < 0;
 }
 
 bool top_rows_is_before(const struct top_rows *top, const struct ranked_row *a,
