@@ -105,6 +105,7 @@ void fault_begin_move(struct deep *deep, const struct episode *episode, unsigned
 /* For scripts (scripts.h) with queries. */
 void fault_undecided_source(struct deep *deep, struct episode *episode);
 void fault_key_on_both_nodes(struct deep *deep, struct episode *episode);
+void fault_healed_after_probe(struct deep *deep, struct episode *episode);
 /* Slot moves in consensus mode that meet several faults at once (doubt.c). */
 void fault_move_in_doubt(struct deep *deep, struct episode *episode);
 void fault_move_unreplicated(struct deep *deep, struct episode *episode);

@@ -79,6 +79,7 @@ struct ledger_counts {
      * running node closed. */
     uint64_t proxy_timeouts, proxy_closed;
     uint64_t query_results, query_errors; /* replies to FT.SEARCH */
+    uint64_t graph_rows, graph_misses;    /* rows of KNN by a graph, and those that were too far */
 };
 
 struct ledger {

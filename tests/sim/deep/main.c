@@ -478,6 +478,8 @@ static void run_history(struct run *run, struct history_result *result)
     run->counts.proxy_closed += result->counts.proxy_closed;
     run->counts.query_results += result->counts.query_results;
     run->counts.query_errors += result->counts.query_errors;
+    run->counts.graph_rows += result->counts.graph_rows;
+    run->counts.graph_misses += result->counts.graph_misses;
     if (result->why[0] == 0) return;
     run->failed++;
     if (is_expected(run, result)) run->has_found_expected = true;
@@ -535,9 +537,11 @@ static void print_totals(const struct run *run)
                (unsigned long long)run->counts.proxy_messages,
                (unsigned long long)run->counts.proxy_cached);
     if (run->plan.has_queries)
-        printf("%llu results of queries checked, %llu errors\n",
+        printf("%llu results of queries checked, %llu errors; graphs missed %llu of %llu rows\n",
                (unsigned long long)run->counts.query_results,
-               (unsigned long long)run->counts.query_errors);
+               (unsigned long long)run->counts.query_errors,
+               (unsigned long long)run->counts.graph_misses,
+               (unsigned long long)run->counts.graph_rows);
     if (run->plan.takes_backups)
         printf("%llu valid cuts in %llu attempts\n", (unsigned long long)run->counts.cuts,
                (unsigned long long)run->counts.cut_attempts);

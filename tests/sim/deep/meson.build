@@ -1,9 +1,9 @@
 # The deep simulation: whole nodes. `deep --help` lists its options and the kinds of fault.
 deep_program = executable('deep', sim_shared,
   files('audit.c', 'backup.c', 'bounds.c', 'client.c', 'commits.c', 'copies.c', 'doubt.c',
-    'faults.c', 'fences.c', 'from_redis.c', 'group.c', 'harm.c', 'history.c', 'indexes.c',
-    'ledger.c', 'linear.c', 'listeners.c', 'look.c', 'main.c', 'members.c', 'moves.c', 'node.c',
-    'operator.c', 'outages.c',
+    'faults.c', 'fences.c', 'from_redis.c', 'graphs.c', 'group.c', 'harm.c', 'history.c',
+    'indexes.c', 'ledger.c', 'linear.c', 'listeners.c', 'look.c', 'main.c', 'members.c', 'moves.c',
+    'node.c', 'operator.c', 'outages.c',
     'proxy_client.c', 'query_client.c', 'query_model.c',
     'reshape.c', 'restarts.c', 'restoring.c', 'runs.c', 'scans.c',
     'scripts.c', 'sharing.c', 'sites.c', 'sites_data.c', 'situations.c', 'standby.c', 'storm.c',
@@ -62,7 +62,7 @@ deep_runs = {
   'a script on a hop without a lease': ['--proxy', '--seed', '5043'],
   'restores': ['--restore', '--histories', '12'],
   'JSON documents': ['--documents', '--backup', '--histories', '12'],
-  'queries': ['--queries', '--histories', '12'],
+  'queries': ['--queries', '--histories', '12', '--reach', 'graph-searched'],
   'queries through proxy-port': ['--queries', '--proxy', '--only', 'kill,cut-bus,failover,move-slots',
     '--histories', '6'],
   'queries while the shape changes': ['--queries', '--shape', '--histories', '4'],
@@ -155,6 +155,7 @@ foreach script, mark : {
     'lost-commit': 'rescue-lacks-lost-commit',
     'undecided-source': 'part-at-undecided-source',
     'key-on-both-nodes': 'key-differs-at-source-and-target',
+    'healed-after-probe': 'audit-meets-lost-member',
   }
   deep_runs += {'script ' + script: ['--script', script, '--reach', mark]}
 endforeach

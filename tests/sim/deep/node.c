@@ -8,6 +8,7 @@
 #include "commits.h"
 #include "config/config.h"
 #include "copies.h"
+#include "graphs.h"
 #include "ledger.h"
 #include "lib/c/jobs.h"
 #include "look.h"
@@ -404,6 +405,7 @@ void node_shell_create(struct deep *deep, unsigned who)
         .cluster_plant = deep->options.cluster_plant,
         .memory_total = 1 * GIB,
     };
+    if (deep->options.has_queries) graphs_damage_file(deep, who);
     char why[256];
     deep->running = who;
     enum err err = node_create(&options, node_shell_clock(deep, shell), &shell->node, why);
@@ -415,6 +417,7 @@ void node_shell_create(struct deep *deep, unsigned who)
     shell->node->proxy->plant = deep->options.proxy_plant;
     shell->node->debug->parts_count_all_slots = deep->options.parts_count_all_slots;
     shell->node->catalog->skips_stale_keys = deep->options.skips_stale_keys;
+    catalog_set_graph_minimum(shell->node->catalog, GRAPH_VECTORS_MIN);
     look_refresh(deep, who);
     trace_note(deep, "n%u starts at %s", who, shell->ip);
 }

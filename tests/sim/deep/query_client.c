@@ -1,10 +1,13 @@
 /* The clients of --queries (query_client.h). Each request has a connection of its own. */
 #include "query_client.h"
 
+#include "base/test_hooks.h"
 #include "client.h"
 #include "cluster/view.h"
+#include "graphs.h"
 #include "look.h"
 #include "node/core/state.h"
+#include "node/proxy/internal.h"
 #include "node/search/search.h"
 #include "operator.h"
 #include "query_model.h"
@@ -16,6 +19,10 @@
 #define HASTY_MS 400
 /* How long a running node may leave a query unanswered: as for the clients of proxy-port. */
 #define ANSWER_MS 45000
+/* A probe is repeated after a second, and then needs its round trips. */
+#define NEXT_PROBE_MS 1200
+/* The work of a turn that is too little to link a vector, or to sweep a graph. */
+#define SCANT_WORK 30
 
 /* A client that does both sends its query directly behind its write, so that the node meets the
  * query before it has indexed the key. The last client acts only in audits. */
@@ -139,10 +146,11 @@ void query_clients_observe(struct deep *deep, unsigned who)
 {
     if (deep->query_clients == NULL) return;
     /* Simulated work takes no time, so no key would ever stay stale. The service of search
-     * therefore rests for three quarters of each second, unless it has a backfill. */
+     * therefore works freely only in the first quarter of each second, or for a backfill. In the
+     * second quarter it crawls, so that queries meet graphs in the middle of a change. */
     struct node *node = deep->nodes[who].node;
     bool works = catalog_lag(node->catalog).backfill_count > 0 || deep->now_ms % 1000 < 250;
-    search_fix_work(node, works ? -1 : 0);
+    search_fix_work(node, works ? -1 : deep->now_ms % 1000 < 500 ? SCANT_WORK : 0);
     close_shown_writes(deep, who);
 
     for (unsigned i = 0; i < QUERY_CLIENTS; i++) {
@@ -225,7 +233,7 @@ static struct model_query draw_query(struct deep *deep)
     query.order = (enum query_order)prng_below(prng, ORDER_COUNT);
     query.operand = last - (uint32_t)prng_below(prng, MIN(last, 20));
     query.limit = prng_chance(prng, 1, 2) ? HASH_COUNT : (unsigned)prng_below(prng, 8);
-    if (query.order == BY_NEAREST) query.limit = MAX(query.limit, 1);
+    if (model_is_knn(&query)) query.limit = MAX(query.limit, 1);
     return query;
 }
 
@@ -397,6 +405,17 @@ static bool is_audit_answered(struct deep *deep)
     return deep->query_clients->all[AUDITOR].wire == 0;
 }
 
+static bool has_no_lost_member(struct deep *deep, unsigned who)
+{
+    const struct node *node = deep->nodes[who].node;
+    for (size_t i = 0; node != NULL && i < node->proxy->peer_count; i++) {
+        const struct proxy_peer *peer = node->proxy->peers[i];
+        if (peer->slot_count > 0 && peer->silent_ms != 0 && contact_is_lost(node, peer))
+            return false;
+    }
+    return true;
+}
+
 static void audit_port(struct deep *deep, unsigned who, bool is_proxied)
 {
     struct query_clients *clients = deep->query_clients;
@@ -416,11 +435,16 @@ void query_clients_audit(struct deep *deep, bool has_process_ended)
     if (clients->is_calm && clients->error[0] != 0)
         deep_violate(deep, "needless error: without a fault, a query fails on %s", clients->error);
     clients->is_calm = false;
+    model_check_recall(deep);
+    graphs_audit(deep);
     buffer_clear(&clients->open_writes);
     clients->error[0] = 0;
     restore_lost_index(deep, has_process_ended);
     for (unsigned who = 0; who < deep->node_count; who++) {
         if (deep->nodes[who].membership != MEMBER) continue;
+        COVERAGE_MARK("audit-meets-lost-member", !has_no_lost_member(deep, who));
+        if (exempt_if(EXEMPT_SILENCE_OUTLASTS_CUT, !has_no_lost_member(deep, who)))
+            (void)deep_await(deep, has_no_lost_member, who, NEXT_PROBE_MS);
         audit_port(deep, who, false);
         if (deep->options.has_proxy) audit_port(deep, who, true);
     }

@@ -1,6 +1,7 @@
 /* The naive model of search (query_model.h). */
 #include "query_model.h"
 
+#include "base/hash.h"
 #include "base/test_hooks.h"
 #include "cluster/view.h"
 #include "keyspace/keyspace.h"
@@ -9,6 +10,14 @@
 #include "types/hash.h"
 #include <stdio.h>
 #include <stdlib.h>
+
+/* The dimension of the field g, and the number of values of each of its elements. Both are so small
+ * that a float holds every distance exactly. */
+#define GRAPH_DIMENSION 4
+#define ELEMENT_VALUES  200
+/* A history may have so many misses by chance, and one more for so many rows. */
+#define MISSES_FREE 10
+#define ROWS_A_MISS 20
 
 /* ---- keys and commands ---- */
 
@@ -35,13 +44,25 @@ uint32_t model_version_at(struct deep *deep, unsigned who, unsigned hash)
     return (uint32_t)version;
 }
 
-static void print_vector(uint32_t version, struct buffer *text)
+/* Every fourth version has the vector of the one before it. So some keys have equal vectors, and
+ * some writes leave a key's vector as it is. */
+static int64_t graph_element(uint32_t version, unsigned index)
 {
-    float element = (float)version;
-    uint32_t bits;
-    memcpy(&bits, &element, sizeof(bits));
-    buffer_printf(text, "\"\\x%02x\\x%02x\\x%02x\\x%02x\"", bits & 255, bits >> 8 & 255,
-                  bits >> 16 & 255, bits >> 24);
+    uint64_t bits = hash_integer(version - (version % 4 == 3));
+    return (int64_t)((bits >> 16 * index & 0xffff) % ELEMENT_VALUES);
+}
+
+static void print_vector(uint32_t version, bool is_of_graph, struct buffer *text)
+{
+    buffer_append_byte(text, '"');
+    for (unsigned i = 0; i < (is_of_graph ? GRAPH_DIMENSION : 1); i++) {
+        float element = (float)(is_of_graph ? graph_element(version, i) : version);
+        uint32_t bits;
+        memcpy(&bits, &element, sizeof(bits));
+        buffer_printf(text, "\\x%02x\\x%02x\\x%02x\\x%02x", bits & 255, bits >> 8 & 255,
+                      bits >> 16 & 255, bits >> 24);
+    }
+    buffer_append_byte(text, '"');
 }
 
 void model_print_write(const struct deep *deep, unsigned hash, uint32_t version,
@@ -53,7 +74,9 @@ void model_print_write(const struct deep *deep, unsigned hash, uint32_t version,
     }
     buffer_printf(text, "HSET %s n %u t t%u v ", model_name(deep, hash).text, version,
                   version % TAG_COUNT);
-    print_vector(version, text);
+    print_vector(version, false, text);
+    buffer_append_text(text, " g ");
+    print_vector(version, true, text);
 }
 
 void model_print_query(const struct model_query *query, struct buffer *text)
@@ -67,11 +90,15 @@ void model_print_query(const struct model_query *query, struct buffer *text)
         buffer_printf(text, "(%s@t:{t%u})", query->filter == FILTER_TAG ? "" : "-",
                       query->operand % TAG_COUNT);
     if (query->order == BY_NEAREST) buffer_printf(text, "=>[KNN %u @v $v]", query->limit);
-    buffer_printf(text, "\" RETURN 1 n LIMIT 0 %u", query->limit);
+    /* Without the policy, a shard would scan its few vectors. */
+    bool is_of_graph = query->order == BY_GRAPH;
+    if (is_of_graph)
+        buffer_printf(text, "=>[KNN %u @g $v HYBRID_POLICY BATCHES AS d]", query->limit);
+    buffer_printf(text, "\" RETURN %s LIMIT 0 %u", is_of_graph ? "2 d n" : "1 n", query->limit);
     if (query->order == BY_NEWEST) buffer_append_text(text, " SORTBY n DESC");
-    if (query->order != BY_NEAREST) return;
+    if (!model_is_knn(query)) return;
     buffer_append_text(text, " PARAMS 2 v ");
-    print_vector(query->operand, text);
+    print_vector(query->operand, is_of_graph, text);
 }
 
 static bool matches(const struct model_query *query, uint32_t version)
@@ -82,10 +109,21 @@ static bool matches(const struct model_query *query, uint32_t version)
     return (version % TAG_COUNT == query->operand % TAG_COUNT) == (query->filter == FILTER_TAG);
 }
 
+static int64_t graph_distance_of(uint32_t version, uint32_t other)
+{
+    int64_t sum = 0;
+    for (unsigned i = 0; i < GRAPH_DIMENSION; i++) {
+        int64_t gap = graph_element(version, i) - graph_element(other, i);
+        sum += gap * gap;
+    }
+    return sum;
+}
+
 /* Rows come by rising rank, and those of equal rank by key. */
 static int64_t rank_of(const struct model_query *query, uint32_t version)
 {
     if (query->order == BY_KEY) return 0;
+    if (query->order == BY_GRAPH) return graph_distance_of(version, query->operand);
     return query->order == BY_NEWEST ? -(int64_t)version : llabs((int64_t)version - query->operand);
 }
 
@@ -239,6 +277,14 @@ static bool must_precede(const struct deep *deep, const struct candidate *candid
     return strcmp(model_name(deep, one).text, model_name(deep, other).text) < 0;
 }
 
+static bool has_exact_distance(const struct model_query *query, const struct resp_value *fields,
+                               uint32_t version)
+{
+    double distance;
+    return query->order != BY_GRAPH || (number_parse_double(fields->items[1].text, &distance) &&
+                                        distance == (double)rank_of(query, version));
+}
+
 /* Returns the key of a row that is right in itself, or HASH_COUNT after a violation. */
 static unsigned check_row(struct deep *deep, const struct model_window *window,
                           const struct model_query *query, const struct resp_value *row)
@@ -247,8 +293,8 @@ static unsigned check_row(struct deep *deep, const struct model_window *window,
     while (hash < HASH_COUNT && !bytes_equal(row[0].text, bytes_text(model_name(deep, hash).text)))
         hash++;
     uint64_t version;
-    if (hash == HASH_COUNT || row[1].count != 2 ||
-        !number_parse_unsigned(row[1].items[1].text, &version))
+    if (hash == HASH_COUNT || row[1].count != (query->order == BY_GRAPH ? 4 : 2) ||
+        !number_parse_unsigned(row[1].items[row[1].count - 1].text, &version))
         deep_violate(deep, "wrong reply: a row of FT.SEARCH has no known key, or no content");
     else if (!is_allowed(window, hash, (uint32_t)version))
         deep_violate(deep, "stale row: no owner had version %u of %s during the query",
@@ -256,6 +302,9 @@ static unsigned check_row(struct deep *deep, const struct model_window *window,
     else if (!matches(query, (uint32_t)version))
         deep_violate(deep, "wrong row: version %u of %s does not match", (unsigned)version,
                      row[0].text.data);
+    else if (!has_exact_distance(query, &row[1], (uint32_t)version))
+        deep_violate(deep, "wrong distance: version %u of %s is not %s away", (unsigned)version,
+                     row[0].text.data, row[1].items[1].text.data);
     else
         return hash;
     return HASH_COUNT;
@@ -271,13 +320,36 @@ static void check_total(struct deep *deep, const struct model_window *window,
         most += candidate.may_match;
         split += candidate.may_match && window->was_split[hash / HASHES_A_GROUP];
     }
-    if (query->order == BY_NEAREST) least = MIN(least, query->limit);
+    if (model_is_knn(query)) least = MIN(least, query->limit);
     if (total < least)
         deep_violate(deep, "short result: the total is %lld, but %lld keys matched all the time",
                      (long long)total, (long long)least);
     else if (total > most && !exempt_if(EXEMPT_TOTAL_IN_MOVE_BY_KEYS, total <= most + split))
         deep_violate(deep, "counted twice: the total is %lld, but at most %lld keys matched",
                      (long long)total, (long long)most);
+}
+
+/* A row is a miss if there were `count` nearer keys all the time. */
+static void count_misses(struct deep *deep, const struct candidate *candidates,
+                         const unsigned *rows, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        size_t nearer_count = 0;
+        for (unsigned hash = 0; hash < HASH_COUNT; hash++)
+            nearer_count +=
+                candidates[hash].must_match && candidates[hash].worst < candidates[rows[i]].best;
+        deep->ledger->counts.graph_misses += nearer_count >= count;
+    }
+    deep->ledger->counts.graph_rows += count;
+}
+
+void model_check_recall(struct deep *deep)
+{
+    const struct ledger_counts *counts = &deep->ledger->counts;
+    if (counts->graph_misses > MISSES_FREE + counts->graph_rows / ROWS_A_MISS)
+        deep_violate(deep, "low recall: %llu of %llu rows are not among the nearest",
+                     (unsigned long long)counts->graph_misses,
+                     (unsigned long long)counts->graph_rows);
 }
 
 void model_check(struct deep *deep, const struct model_window *window,
@@ -309,11 +381,14 @@ void model_check(struct deep *deep, const struct model_window *window,
     for (unsigned hash = 0; hash < HASH_COUNT; hash++) {
         if (!candidates[hash].must_match || candidates[hash].is_row) continue;
         bool is_due = count < query->limit;
-        for (size_t i = 0; i < count && !is_due; i++)
+        for (size_t i = 0; i < count && !is_due && query->order != BY_GRAPH; i++)
             is_due = must_precede(deep, candidates, hash, rows[i]);
         if (is_due)
             deep_violate(deep, "short result: %s matched all the time, but has no row",
                          model_name(deep, hash).text);
     }
+    /* A query for all keys can miss none, and would only flatter the recall. */
+    if (query->order == BY_GRAPH && count == query->limit && count < HASH_COUNT)
+        count_misses(deep, candidates, rows, count);
     check_total(deep, window, query, reply->items[0].integer);
 }

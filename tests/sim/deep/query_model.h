@@ -3,7 +3,9 @@
  * Keys change while a query runs, and its shards read them at different moments. So the model
  * collects every version that a key has had at a node which might serve it, from the request to the
  * reply. A reply is right if it fits some choice among those. Whether a failover may lose a write
- * is the ledger's question (ledger.h), and does not matter here. */
+ * is the ledger's question (ledger.h), and does not matter here.
+ *
+ * A graph may leave out a near key for a farther one. That alone is counted instead of reported. */
 #ifndef EIR_TESTS_DEEP_QUERY_MODEL_H
 #define EIR_TESTS_DEEP_QUERY_MODEL_H
 
@@ -19,7 +21,8 @@
 
 #define MODEL_CREATE                                                                               \
     "FT.CREATE i PREFIX 1 doc SCHEMA n NUMERIC t TAG "                                             \
-    "v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2"
+    "v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2 "                                       \
+    "g VECTOR HNSW 12 TYPE FLOAT32 DIM 4 DISTANCE_METRIC L2 M 3 EF_CONSTRUCTION 12 EF_RUNTIME 4"
 
 struct hash_name {
     char text[24];
@@ -33,10 +36,14 @@ void model_print_write(const struct deep *deep, unsigned hash, uint32_t version,
 
 struct model_query {
     enum query_filter { FILTER_ALL, FILTER_TAG, FILTER_NOT_TAG, FILTER_FROM, FILTER_COUNT } filter;
-    enum query_order { BY_KEY, BY_NEWEST, BY_NEAREST, ORDER_COUNT } order;
+    enum query_order { BY_KEY, BY_NEWEST, BY_NEAREST, BY_GRAPH, ORDER_COUNT } order;
     uint32_t operand; /* a version: the filter's tag or lower bound, and the vector for KNN */
     unsigned limit;
 };
+static inline bool model_is_knn(const struct model_query *query)
+{
+    return query->order == BY_NEAREST || query->order == BY_GRAPH;
+}
 /* Appends the inline FT.SEARCH, without its line end. */
 void model_print_query(const struct model_query *query, struct buffer *text);
 
@@ -57,5 +64,7 @@ void model_forget(struct model_window *window, unsigned hash);
 /* Reports a violation unless the reply, which is no error, fits the window. */
 void model_check(struct deep *deep, const struct model_window *window,
                  const struct model_query *query, const struct resp_value *reply);
+/* Reports a violation if the graphs have missed too many near keys in the history so far. */
+void model_check_recall(struct deep *deep);
 
 #endif

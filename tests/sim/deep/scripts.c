@@ -868,6 +868,7 @@ const struct script scripts[] = {
     { { "lost-commit", lost_commit }, { CONSENSUS, .has_aof = true, .shards = 1, .replicas = 2 } },
     { { "undecided-source", fault_undecided_source }, { CONSENSUS, .has_queries = true } },
     { { "key-on-both-nodes", fault_key_on_both_nodes }, { .has_queries = true } },
+    { { "healed-after-probe", fault_healed_after_probe }, { .has_queries = true } },
     { { .name = NULL } },
 };
 /* clang-format on */

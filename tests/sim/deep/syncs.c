@@ -6,6 +6,7 @@
 #include "ledger.h"
 #include "look.h"
 #include "node/core/state.h"
+#include "node/proxy/internal.h"
 #include "operator.h"
 #include "scans.h"
 
@@ -181,4 +182,25 @@ void fault_short_pause(struct deep *deep, struct episode *episode)
                      episode->primary);
     deep_run(deep, 500);
     set_sync_speed(deep, NODE_BIT(episode->primary), false);
+}
+
+static time_ms last_probe_ms(const struct deep *deep, unsigned who)
+{
+    const struct proxy *proxy = deep->nodes[who].node->proxy;
+    time_ms last_ms = 0;
+    for (size_t i = 0; i < proxy->peer_count; i++)
+        last_ms = MAX(last_ms, proxy->peers[i]->probed_ms);
+    return last_ms;
+}
+
+/* A replica's queries cannot reach its primary for longer than proxy-timeout, while the bus works.
+ * The cut heals just after a probe has set out in vain. */
+void fault_healed_after_probe(struct deep *deep, struct episode *episode)
+{
+    unsigned replica = harm_draw_node(deep, look_replicas(deep, episode->primary));
+    leave_behind(deep, episode, NODE_BIT(replica));
+    deep_run(deep, 9000);
+    time_ms probe_ms = last_probe_ms(deep, replica);
+    for (int i = 0; i < 1000 && last_probe_ms(deep, replica) == probe_ms; i++) deep_run(deep, 1);
+    deep_run(deep, 10);
 }
