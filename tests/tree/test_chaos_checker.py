@@ -8,9 +8,10 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools"))
 
-from chaoslib.checker import KINDS, find_anomalies, find_outages  # noqa: E402
+from chaoslib.checker import KINDS, distance_of, find_anomalies, find_outages  # noqa: E402
 from chaoslib.history import (ACKNOWLEDGED, NO_EPOCH, REFUSED, UNKNOWN, Audit,  # noqa: E402
-                              Copies, Episode, History, Incident, Query, Read, Sample, Write)
+                              Copies, Episode, History, Incident, Nearest, Query, Read, Sample,
+                              Write)
 from chaoslib.report import summarize  # noqa: E402
 
 KEY = "list{1}:0"
@@ -75,6 +76,32 @@ class Search(Case):
         self.query([1], 2.5, total=0)
         self.query([1], 4, total=2)
         self.expect(wrong_results=2)
+
+    def nearest(self, values, start, error=0):
+        self.history.old_document_count = 3
+        rows = tuple((value, distance_of(5, value) + error) for value in values)
+        self.history.nearest.append(Nearest(5, 2, rows, 0, start, start + 0.1))
+
+    def test_knn_has_all_its_rows_in_order_with_exact_distances(self):
+        first, second, third = sorted([-1, -2, -3], key=lambda value: distance_of(5, value))
+        self.document(5, 2, outcome=UNKNOWN)
+        self.nearest([first, third], 1)
+        self.nearest([5, first], 3)
+        self.expect()
+        for values in [5, first], [first], [first, first], [second, first], [first, -4]:
+            self.nearest(values, 1)
+        self.nearest([first, second], 1, error=1)
+        self.expect(wrong_neighbours=6)
+
+    def test_the_recall_is_that_of_the_history_and_of_confirmed_documents(self):
+        old = sorted([-1, -2, -3], key=lambda value: distance_of(5, value))[:2]
+        self.document(5, 2, is_confirmed=True)
+        for start in [1] * 92 + [3] * 8:
+            self.nearest(old, start)
+        self.expect()
+        for _ in range(4):
+            self.nearest(old, 3)
+        self.expect(low_recall=1)
 
 
 class ThroughTheProxy(Case):

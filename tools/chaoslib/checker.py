@@ -6,16 +6,20 @@ counts as lost only if an audit that started after its acknowledgement lacks it.
 import bisect
 import collections
 import dataclasses
+import heapq
 import itertools
+import math
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 from .history import (ACKNOWLEDGED, NO_EPOCH, REFUSED, Copies, History, Read, Sample, Values, Write,
-                      tag_of)
+                      tag_of, vector_of)
 from .linearizability import (DIRTY_READS, NONLINEARIZABLE_WRITES, STALE_READS, check_list,
                               check_register)
 
 OUTAGE_MIN_SECONDS = 0.25  # a shorter gap in service may only be due to a busy machine
+RECALL_MIN = 0.95
+RECALL_ROWS_MIN = 200  # fewer rows may have a low recall by chance
 
 
 class Anomaly(NamedTuple):
@@ -383,6 +387,43 @@ def wrong_results(history: History) -> Found:
                 query.node, count, query.total)
 
 
+def distance_of(value: int, other: int) -> int:
+    return round(math.dist(vector_of(value), vector_of(other)) ** 2)
+
+
+def wrong_neighbours(history: History) -> Found:
+    """Finds what even an approximate result must not have. The old documents fill any result."""
+    starts = {write.value: write.start for write in history.documents}
+    starts.update(dict.fromkeys(range(-history.old_document_count, 0), 0.0))
+    for query in history.nearest:
+        strays = [row for row in query.rows if starts.get(row[0], math.inf) > query.end
+                  or row[1] != distance_of(query.value, row[0])]
+        distances = [distance for _, distance in query.rows]
+        if strays:
+            yield query.start, "KNN at n%d returns the value %d at %g" % (query.node, *strays[0])
+        elif not len(query.rows) == len(dict(query.rows)) == query.wanted:
+            yield query.start, "KNN at n%d returns %d different keys in %d rows" % (
+                query.node, len(dict(query.rows)), len(query.rows))
+        elif distances != sorted(distances):
+            yield query.start, "KNN at n%d returns its rows out of order" % query.node
+
+
+def low_recall(history: History) -> Found:
+    """A row is a miss if enough nearer documents had been confirmed before its query began."""
+    row_count = miss_count = 0
+    for query in history.nearest:
+        values = [*range(-history.old_document_count, 0),
+                  *(write.value for write in history.documents
+                    if write.is_confirmed and write.end < query.start)]
+        distances = (distance_of(query.value, value) for value in values)
+        bound = heapq.nsmallest(query.wanted, distances)[-1]
+        row_count += len(query.rows)
+        miss_count += sum(distance > bound for _, distance in query.rows)
+    if row_count >= RECALL_ROWS_MIN and miss_count > (1 - RECALL_MIN) * row_count:
+        yield history.nearest[-1].end, "%d of %d rows of KNN are not among the nearest" % (
+            miss_count, row_count)
+
+
 def nonlinearizable(history: History) -> Iterator[Anomaly]:
     """Finds violations of linearizability. The reads that audit the data after a fault are not
     checked, because they are asynchronous."""
@@ -419,6 +460,8 @@ KINDS = [
     Kind("diverged_replicas", diverged_replicas),
     Kind("short_results", find_in_history=short_results),
     Kind("wrong_results", find_in_history=wrong_results),
+    Kind("wrong_neighbours", find_in_history=wrong_neighbours),
+    Kind("low_recall", find_in_history=low_recall),
     Kind("torn_transactions"),
     Kind("replicas_at_primary_port"),
     Kind("cluster_errors_at_proxy"),

@@ -5,7 +5,9 @@ shows which writes a node has, and in which order. `start` is taken before a req
 `end` after its reply has arrived, so a slow client only widens the interval. A history that has to
 be linearizable also has registers: strings, whose reads show one value or none."""
 import dataclasses
+import functools
 import json
+import random
 from typing import NamedTuple, TextIO
 
 Values = tuple[int, ...]
@@ -63,6 +65,22 @@ class Query(NamedTuple):
     node: int
     start: float
     end: float
+
+
+class Nearest(NamedTuple):
+    """A result of FT.SEARCH for the `wanted` documents nearest to the vector of `value`."""
+    value: int
+    wanted: int
+    rows: tuple[tuple[int, float], ...]  # values, each with its distance
+    node: int
+    start: float
+    end: float
+
+
+@functools.lru_cache(maxsize=None)
+def vector_of(value: int) -> tuple[int, ...]:
+    """The elements are so small that a server's floats hold each distance exactly."""
+    return tuple(random.Random(str(value)).randbytes(8))
 
 
 class Copies(NamedTuple):
@@ -126,6 +144,10 @@ class History:
     # The writes that create a document, without those that were refused.
     documents: list[Write] = dataclasses.field(default_factory=list)
     queries: list[Query] = dataclasses.field(default_factory=list)
+    # The documents that were there before the first fault have the values from -1 down to minus
+    # this.
+    old_document_count: int = 0
+    nearest: list[Nearest] = dataclasses.field(default_factory=list)
     audits: list[Audit] = dataclasses.field(default_factory=list)
     samples: list[Sample] = dataclasses.field(default_factory=list)
     episodes: list[Episode] = dataclasses.field(default_factory=list)
@@ -134,7 +156,7 @@ class History:
     def dump(self, file: TextIO) -> None:
         """Writes all records of the history to `file`, one JSON object per line."""
         for name in ("writes", "reads", "register_writes", "register_reads", "documents",
-                     "queries", "audits", "samples", "episodes", "incidents"):
+                     "queries", "nearest", "audits", "samples", "episodes", "incidents"):
             for record in getattr(self, name):
                 row = {"type": type(record).__name__.lower(), **record._asdict()}
                 file.write(json.dumps(row) + "\n")

@@ -52,6 +52,7 @@ def summarize(histories: list[History]) -> dict[str, Any]:
             outages[episode.kind if episode else "none"].append(outage.end - outage.start)
     writes = [write for history in histories for write in history.writes if tag_of(write.key)]
     queries = sum(len(history.queries) for history in histories)
+    nearest = sum(len(history.nearest) for history in histories)
     return {
         "passed": not any(counts[kind.name] for kind in KINDS if kind.is_violation),
         "operations": {
@@ -62,7 +63,7 @@ def summarize(histories: list[History]) -> dict[str, Any]:
                                   if write.route and write.outcome == ACKNOWLEDGED),
             "masterdown_errors": sum(write.error == "MASTERDOWN" for write in writes),
             "reads": sum(len(history.reads) for history in histories),
-            **({"query_results": queries} if queries else {}),
+            **({"query_results": queries, "knn_results": nearest} if queries else {}),
             **synchronous_counts(histories)},
         "anomalies": counts,
         "seconds_without_service": round(sum(sum(row) for row in outages.values()), 2),

@@ -18,7 +18,7 @@ from .network import Network, address_of
 from .nodes import PORT, PRIMARY_PORT, SENTINEL_PORT, Node, Workspace
 from .observer import Observer
 from .proxy import ProxyWorkload, options_of
-from .search import check_service, create_index, search_clients
+from .search import check_service, prepare_index, search_clients
 from .standalone import StandaloneWorkload
 from .topology import Cluster, NoRecovery, Shard, shards_max_of
 
@@ -214,7 +214,7 @@ class Run:
         searchers: list[LaneClient] = []
         try:
             if self.settings.has_search:
-                cluster.retry(lambda: create_index(cluster.healthy_shards()[0].primary))
+                prepare_index(cluster, history)
                 searchers = search_clients(workload, self.settings.seed, self.settings.is_proxied)
             shards = auditor.audit()
             history.node_timeout, silence = cluster.retry(lambda: timeouts_of(self.nodes[0]))

@@ -1,15 +1,27 @@
 """The clients of --search, which work beside the others.
 
 Each write creates a hash of its own, whose field `n` is the write's value. Nothing is deleted, so
-a query for a range of values must return each confirmed write in that range, once."""
-from resp_client import Client, ReplyError, key_in_slot
+a query for a range of values must return each confirmed write in that range, once. The
+field `v` is a vector that derives from the value, and has a graph on every shard."""
+import struct
+
+from resp_client import Client, ReplyError, key_in_slot, key_slot
 
 from .clients import REFUSALS, LaneClient, Operation, Workload, value_of
-from .history import ACKNOWLEDGED, UNKNOWN, Query, Write
+from .history import ACKNOWLEDGED, UNKNOWN, History, Nearest, Query, Write, vector_of
 from .nodes import NOT_NOW, PORT, PROXY_PORT, Node
 from .topology import Cluster, NotYet
 
-CREATE = "FT.CREATE", "documents", "PREFIX", 1, "document", "SCHEMA", "n", "NUMERIC"
+CREATE = ("FT.CREATE", "documents", "PREFIX", 1, "document", "SCHEMA", "n", "NUMERIC",
+          "v", "VECTOR", "HNSW", 6, "TYPE", "FLOAT32", "DIM", len(vector_of(0)),
+          "DISTANCE_METRIC", "L2")
+# A graph begins at 1,024 vectors, and the shards' shares are not quite equal.
+OLD_DOCUMENTS_A_SHARD = 1300
+NEIGHBOURS = 10
+# The policy keeps a shard from scanning its few vectors.
+KNN = "*=>[KNN %d @v $q EF_RUNTIME 30 HYBRID_POLICY BATCHES AS d]" % NEIGHBOURS
+# The checker compares each such query with all documents, so there are few.
+KNN_SHARE = 0.2
 # The width of a query's range. All clients draw from the same values, so few are documents.
 RANGE = 2000
 QUERY_SECONDS = 3.0
@@ -21,6 +33,36 @@ def create_index(node: Node) -> None:
     except ReplyError as error:  # an earlier attempt may have lost only its reply
         if "already exists" not in str(error):
             raise
+
+
+def packed_vector(value: int) -> bytes:
+    vector = vector_of(value)
+    return struct.pack("<%df" % len(vector), *vector)
+
+
+def write_old_documents(cluster: Cluster, count: int) -> None:
+    """These have only a vector, so no query for a range finds them."""
+    keys = {value: "document:%d" % value for value in range(-count, 0)}
+    for shard in cluster.healthy_shards():
+        with shard.primary.connect() as client:
+            replies = client.pipeline([("HSET", key, "v", packed_vector(value))
+                                       for value, key in keys.items() if shard.owns(key_slot(key))])
+        if any(isinstance(reply, ReplyError) for reply in replies):
+            raise NotYet("%s refuses a document" % shard.primary)
+
+
+def check_graphs(cluster: Cluster) -> None:
+    for shard in cluster.healthy_shards():
+        with shard.primary.connect() as client:
+            if client.info("search")["eir_search_graph_nodes"] == "0":
+                raise NotYet("%s has no graph" % shard.primary)
+
+
+def prepare_index(cluster: Cluster, history: History) -> None:
+    history.old_document_count = OLD_DOCUMENTS_A_SHARD * cluster.shards_max
+    cluster.retry(lambda: create_index(cluster.healthy_shards()[0].primary))
+    cluster.retry(lambda: write_old_documents(cluster, history.old_document_count))
+    cluster.retry(lambda: check_graphs(cluster))
 
 
 def check_service(cluster: Cluster) -> None:
@@ -48,7 +90,8 @@ class DocumentWriter(LaneClient):
         workload = self.workload
         value, start = next(workload.values), workload.now()
         key = "%s:%d" % (key, value)
-        reply, _ = self.request(node, is_asking, "HSET", key, "n", value)
+        reply, _ = self.request(node, is_asking, "HSET", key, "n", value,
+                                "v", packed_vector(value))
         write = Write(key, value, node.index, start, workload.now(), ACKNOWLEDGED)
         if not isinstance(reply, Exception):
             workload.history.documents.append(write._replace(is_confirmed=self.confirm(node)))
@@ -66,17 +109,31 @@ class Searcher(LaneClient):
         self.ports = ports
 
     def operate(self) -> None:
+        try:
+            with Client(self.random.choice(self.ports), self.home.address,
+                        timeout=QUERY_SECONDS) as client:
+                (self.ask_nearest if self.random.random() < KNN_SHARE else self.ask_range)(client)
+        except NOT_NOW:
+            pass
+
+    def ask_nearest(self, client: Client) -> None:
+        workload = self.workload
+        # A recent value is often that of a document which the graph has just linked.
+        value, start = next(workload.values) - self.random.randint(0, 50), workload.now()
+        _, *found = client.call("FT.SEARCH", "documents", KNN, "RETURN", 1, "d",
+                                "PARAMS", 2, "q", packed_vector(value))
+        rows = tuple((int(key.rpartition(b":")[2]), float(fields[1]))
+                     for key, fields in zip(found[::2], found[1::2]))
+        workload.history.nearest.append(
+            Nearest(value, NEIGHBOURS, rows, self.home.index, start, workload.now()))
+
+    def ask_range(self, client: Client) -> None:
         workload = self.workload
         newest = next(workload.values)
         high = newest if self.random.random() < 0.5 else self.random.randint(0, newest)
         low, start = high - RANGE, workload.now()
-        try:
-            with Client(self.random.choice(self.ports), self.home.address,
-                        timeout=QUERY_SECONDS) as client:
-                total, *keys = client.call("FT.SEARCH", "documents", "@n:[%d %d]" % (low, high),
-                                           "NOCONTENT", "LIMIT", 0, RANGE + 1)
-        except NOT_NOW:
-            return
+        total, *keys = client.call("FT.SEARCH", "documents", "@n:[%d %d]" % (low, high),
+                                   "NOCONTENT", "LIMIT", 0, RANGE + 1)
         values = tuple(value_of(key.rpartition(b":")[2]) for key in keys)
         workload.history.queries.append(
             Query(low, high, total, values, self.home.index, start, workload.now()))

@@ -86,11 +86,14 @@ class Chaos(unittest.TestCase):
             "--search", "--seed", "1", "--rounds", "1", "--rate", "150", "--outage", "60", "--json",
             *words))
         self.assertEqual(status, 0, errors + output)
-        self.assertGreater(json.loads(output)["operations"]["query_results"], 0)
+        for name in "query_results", "knn_results":
+            self.assertGreater(json.loads(output)["operations"][name], 0)
 
     @eirtest.long
     def test_queries_in_classic_mode_are_right_through_faults_and_both_kinds_of_move(self):
-        self.search_through("--form", "commands", "--faults", "kill,cut-bus,migrate,reshard")
+        # With an AOF, a killed node returns to its keys and to the file of its graphs.
+        self.search_through("--form", "commands", "--faults", "kill,cut-bus,migrate,reshard",
+                            "--option", "appendonly=yes")
 
     @eirtest.soak
     def test_queries_through_the_proxy_are_right_through_faults_and_scaling(self):
