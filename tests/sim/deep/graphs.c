@@ -40,8 +40,7 @@ static struct catalog_stats totals_at(const struct deep *deep, unsigned who)
 static bool has_linked_all(struct deep *deep, unsigned who)
 {
     if (!deep_is_up(deep, who)) return true;
-    struct catalog_stats stats = totals_at(deep, who);
-    return stats.index.graphs.unlinked_count < GRAPH_VECTORS_MIN;
+    return totals_at(deep, who).index.graphs.unlinked_count < GRAPH_VECTORS_MIN;
 }
 
 void graphs_audit(struct deep *deep)
@@ -49,6 +48,7 @@ void graphs_audit(struct deep *deep)
     for (unsigned who = 0; who < deep->node_count; who++) {
         if (deep->nodes[who].membership != MEMBER || !deep_is_up(deep, who)) continue;
         COVERAGE_MARK("graph-searched", totals_at(deep, who).index.graphs.search_count > 0);
+        COVERAGE_MARK("graph-from-file", totals_at(deep, who).index.graphs.cached_count > 0);
         if (!deep_await(deep, has_linked_all, who, LINKING_MS))
             deep_violate(deep, "no graph: n%u leaves vectors unlinked", who);
     }

@@ -63,6 +63,8 @@ deep_runs = {
   'restores': ['--restore', '--histories', '12'],
   'JSON documents': ['--documents', '--backup', '--histories', '12'],
   'queries': ['--queries', '--histories', '12', '--reach', 'graph-searched'],
+  'graphs from their file': ['--queries', '--only', 'restart,power-off,rolling-restart', '--histories',
+    '12', '--reach', 'graph-from-file'],
   'queries through proxy-port': ['--queries', '--proxy', '--only', 'kill,cut-bus,failover,move-slots',
     '--histories', '6'],
   'queries while the shape changes': ['--queries', '--shape', '--histories', '4'],

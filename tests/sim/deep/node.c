@@ -15,6 +15,7 @@
 #include "node/core/state.h"
 #include "node/core/switches.h"
 #include "node/proxy/internal.h"
+#include "node/search/search.h"
 #include "query_client.h"
 #include "runs.h"
 #include "search/catalog_internal.h"
@@ -417,7 +418,7 @@ void node_shell_create(struct deep *deep, unsigned who)
     shell->node->proxy->plant = deep->options.proxy_plant;
     shell->node->debug->parts_count_all_slots = deep->options.parts_count_all_slots;
     shell->node->catalog->skips_stale_keys = deep->options.skips_stale_keys;
-    catalog_set_graph_minimum(shell->node->catalog, GRAPH_VECTORS_MIN);
+    search_set_graph_minimum(shell->node, GRAPH_VECTORS_MIN);
     look_refresh(deep, who);
     trace_note(deep, "n%u starts at %s", who, shell->ip);
 }
