@@ -65,6 +65,8 @@ deep_runs = {
   'queries': ['--queries', '--histories', '12', '--reach', 'graph-searched'],
   'graphs from their file': ['--queries', '--only', 'restart,power-off,rolling-restart', '--histories',
     '12', '--reach', 'graph-from-file'],
+  'a cut that heals after a probe': ['--script', 'healed-after-probe', '--histories', '4', '--reach',
+    'audit-meets-lost-member'],
   'queries through proxy-port': ['--queries', '--proxy', '--only', 'kill,cut-bus,failover,move-slots',
     '--histories', '6'],
   'queries while the shape changes': ['--queries', '--shape', '--histories', '4'],
@@ -157,7 +159,6 @@ foreach script, mark : {
     'lost-commit': 'rescue-lacks-lost-commit',
     'undecided-source': 'part-at-undecided-source',
     'key-on-both-nodes': 'key-differs-at-source-and-target',
-    'healed-after-probe': 'audit-meets-lost-member',
   }
   deep_runs += {'script ' + script: ['--script', script, '--reach', mark]}
 endforeach

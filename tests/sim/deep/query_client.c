@@ -416,6 +416,16 @@ static bool has_no_lost_member(struct deep *deep, unsigned who)
     return true;
 }
 
+static void await_probes(struct deep *deep)
+{
+    for (unsigned who = 0; who < deep->node_count; who++) {
+        if (deep->nodes[who].membership != MEMBER) continue;
+        COVERAGE_MARK("audit-meets-lost-member", !has_no_lost_member(deep, who));
+        if (exempt_if(EXEMPT_SILENCE_OUTLASTS_CUT, !has_no_lost_member(deep, who)))
+            (void)deep_await(deep, has_no_lost_member, who, NEXT_PROBE_MS);
+    }
+}
+
 static void audit_port(struct deep *deep, unsigned who, bool is_proxied)
 {
     struct query_clients *clients = deep->query_clients;
@@ -436,16 +446,14 @@ void query_clients_audit(struct deep *deep, bool has_process_ended)
         deep_violate(deep, "needless error: without a fault, a query fails on %s", clients->error);
     clients->is_calm = false;
     model_check_recall(deep);
-    graphs_audit(deep);
     buffer_clear(&clients->open_writes);
     clients->error[0] = 0;
+    await_probes(deep);
     restore_lost_index(deep, has_process_ended);
     for (unsigned who = 0; who < deep->node_count; who++) {
         if (deep->nodes[who].membership != MEMBER) continue;
-        COVERAGE_MARK("audit-meets-lost-member", !has_no_lost_member(deep, who));
-        if (exempt_if(EXEMPT_SILENCE_OUTLASTS_CUT, !has_no_lost_member(deep, who)))
-            (void)deep_await(deep, has_no_lost_member, who, NEXT_PROBE_MS);
         audit_port(deep, who, false);
         if (deep->options.has_proxy) audit_port(deep, who, true);
     }
+    graphs_audit(deep);
 }
