@@ -1,6 +1,10 @@
 /* Fuzzes FT.CREATE and FT.ALTER: what is accepted must be read back from its stored form. The input
- * is also cut into words and tags by the definition's rules. */
+ * is also cut into words and tags by the definition's rules, and read as a key. */
+#include "keyspace/keyspace.h"
+#include "search/document.h"
 #include "search_lines.h"
+#include "types/hash.h"
+#include "types/json/document.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -35,6 +39,36 @@ static void check_cutting(const struct search_definition *definition, struct byt
     buffer_fini(&lower);
 }
 
+/* In the hash, each argument is a field whose value is the next one. */
+static void *create_value(bool is_json, const struct lines *lines)
+{
+    struct bytes json = BYTES("{\"n\":7,\"l\":\"german\",\"p\":[\"1,2\"],\"a\":{\"b\":[true]}}");
+    if (is_json) return json_document_create(json, &(struct hash_key){ 0 });
+    struct hash *hash = hash_create();
+    for (size_t i = 1; i < MIN(lines->argc, (size_t)100); i++)
+        hash_put(&hash, &value_rules_preset, lines->argv[i - 1], lines->argv[i], 0,
+                 HASH_EXPIRY_NONE);
+    return hash;
+}
+
+static void check_reading(const struct search_definition *definition, const struct lines *lines)
+{
+    struct keyspace *keyspace = keyspace_create(
+        &(struct keyspace_options){ .database_count = 1, .values = value_rules_preset });
+    struct key key = keyspace_key(keyspace, 0, BYTES("k"));
+    const struct entry *entry = keyspace_put_value(
+        keyspace, &(struct access){ 0 }, &key, definition->is_json ? VALUE_JSON : VALUE_HASH,
+        create_value(definition->is_json, lines), &(struct put){ .expiry_ms = EXPIRY_NONE });
+    struct search_document document = { 0 };
+    struct search_error error = { "" };
+    enum document_result result = search_document_read(&document, definition, entry, 0, &error);
+    ensure(result != DOCUMENT_OTHER_TYPE);
+    ensure(result != DOCUMENT_FILTERED || definition->filter.text.size > 0);
+    if (result == DOCUMENT_BAD) check_error(&error);
+    search_document_fini(&document);
+    keyspace_destroy(keyspace);
+}
+
 /* A line "ALTER" parts the arguments of FT.CREATE from those of FT.ALTER. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -51,6 +85,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                           &error);
     }
     if (created == NULL || (count < lines.argc && altered == NULL)) check_error(&error);
+    if (created != NULL) check_reading(altered != NULL ? altered : created, &lines);
     lines_fini(&lines);
 
     if (created != NULL) check_round_trip(created);
