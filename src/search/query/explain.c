@@ -18,7 +18,7 @@ static void add(struct explainer *explainer, const char *text)
     buffer_append_text(explainer->text, text);
 }
 
-static void add_escaped(struct explainer *explainer, struct bytes text)
+static void add_text(struct explainer *explainer, struct bytes text, const char *escaped)
 {
     if (text.size == 0) add(explainer, "\"\"");
     for (size_t i = 0; i < text.size; i++) {
@@ -27,9 +27,14 @@ static void add_escaped(struct explainer *explainer, struct bytes text)
             buffer_printf(explainer->text, "\\x%02x", byte);
             continue;
         }
-        if (strchr(" !\"#$%&'()*+,-./:;<=>?@[\\]^`{|}~", byte) != NULL) add(explainer, "\\");
+        if (strchr(escaped, byte) != NULL) add(explainer, "\\");
         buffer_append_byte(explainer->text, (char)byte);
     }
+}
+
+static void add_escaped(struct explainer *explainer, struct bytes text)
+{
+    add_text(explainer, text, " !\"#$%&'()*+,-./:;<=>?@[\\]^`{|}~");
 }
 
 static void add_number(struct explainer *explainer, double number)
@@ -63,7 +68,13 @@ static void add_text_fields(struct explainer *explainer, struct text_fields fiel
 
 static void add_term(struct explainer *explainer, const struct query_node *node)
 {
-    if (node->match == MATCH_PATTERN) add(explainer, "PATTERN ");
+    if (node->match == MATCH_PATTERN) {
+        /* A pattern still has its own backslashes. */
+        add(explainer, "w'");
+        add_text(explainer, node->text, "");
+        add(explainer, "'");
+        return;
+    }
     if (node->match == MATCH_SUFFIX || node->match == MATCH_INFIX) add(explainer, "*");
     for (unsigned i = 0; i < node->edit_count; i++) add(explainer, "%");
     add_escaped(explainer, node->text);
@@ -157,6 +168,18 @@ static void add_head(struct explainer *explainer, const struct query_node *node)
     }
 }
 
+static void add_attributes(struct explainer *explainer, const struct query_node *node)
+{
+    if (query_has_proximity(node)) {
+        if (node->proximity.slop != QUERY_ANY_SLOP)
+            buffer_printf(explainer->text, " SLOP %u", node->proximity.slop);
+        if (node->proximity.is_in_order) add(explainer, " INORDER");
+    }
+    if (node->weight == 1) return;
+    add(explainer, " WEIGHT ");
+    add_number(explainer, node->weight);
+}
+
 /* ---- The tree, whose depth the parser has bounded ---- */
 
 static void add_node(struct explainer *explainer, const struct query_node *node, int depth)
@@ -164,6 +187,7 @@ static void add_node(struct explainer *explainer, const struct query_node *node,
     if (explainer->text->size > explainer->size_max) return;
     buffer_printf(explainer->text, "%*s", 2 * depth, "");
     add_head(explainer, node);
+    add_attributes(explainer, node);
     add(explainer, node->first_child != NULL ? " {\n" : "\n");
     if (node->first_child == NULL) return;
     for (const struct query_node *child = node->first_child; child != NULL; child = child->next)

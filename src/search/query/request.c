@@ -136,9 +136,8 @@ static bool read_marked_fields(struct request_reader *reader)
 {
     struct search_marked_fields *fields = reader->marked;
     const struct bytes *list;
-    if (!check_follows(reader, "FIELDS", fields != NULL && fields->names == NULL) ||
-        !read_list(reader, "FIELDS", SEARCH_FIELDS_MAX, &list, &fields->count))
-        return false;
+    if (fields == NULL || fields->names != NULL) return check_follows(reader, "FIELDS", false);
+    if (!read_list(reader, "FIELDS", SEARCH_FIELDS_MAX, &list, &fields->count)) return false;
     fields->names = parser_alloc_zero(&reader->parser, fields->count * sizeof(*list));
     for (size_t i = 0; i < fields->count; i++) {
         if (find_field(reader, "FIELDS", list[i], FIELD_TEXT) == NULL) return false;

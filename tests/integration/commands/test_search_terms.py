@@ -74,6 +74,12 @@ class Terms(eirtest.TestCase):
         client.call("FT.DROPINDEX", "i", "DD")
         self.assertEqual(sorted(client.call("KEYS", "*")), [b"k:1", b"k:6"])
 
+    def test_explain_shows_a_circle_in_meters(self):
+        client = self.start_server().client()
+        client.call(*CREATE)
+        self.assertEqual(client.call("FT.EXPLAINCLI", "i", "@at:[1 -2.5 3 km] ismissing(@g)"),
+                         [b"INTERSECT {", b"  @at:[1 -2.5 3000 m]", b"  ismissing(@g)", b"}"])
+
     def test_a_language_field_changes_no_score(self):
         client = self.start_server().client()
         client.call("FT.CREATE", "plain", "SCHEMA", "t", "TEXT")
