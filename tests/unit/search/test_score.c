@@ -148,7 +148,7 @@ static void write_doc(int key)
         bool is_long = key == 0 && below(2);
         *doc = (struct model_doc){ .exists = true,
                                    .word_count = is_long ? WORDS_MAX : below(9),
-                                   .tags = below(1 << VOCABULARY) & below(1 << VOCABULARY),
+                                   .tags = below(1 << VOCABULARY) & below(1 << 30),
                                    .number = below(10),
                                    .vector = (float)below(20),
                                    .rank = (float)(below(8) - 2) / 4 };
