@@ -371,15 +371,16 @@ static int32_t slot_of_index(const struct call *call)
 {
     const struct session *session = call->session;
     if (session->kind != SESSION_CLIENT || call_spans_shards(call)) return -1;
-    const struct bytes *argv = call->entry->flags & CMD_NAMES_INDEX ? call->argv : NULL;
+    const struct bytes *name = NULL;
+    if (call->entry->flags & CMD_NAMES_INDEX) name = &call->argv[command_index_place(call->entry)];
     if (call->entry->flags & CMD_IS_EXEC && session->queue_flags_any & CMD_NAMES_INDEX) {
         const struct queued_command *queued = session->queue_first;
         while (!(queued->entry->flags & CMD_NAMES_INDEX)) queued = queued->next;
-        argv = queued->argv;
+        name = &queued->argv[command_index_place(queued->entry)];
     }
-    if (argv == NULL) return -1;
+    if (name == NULL) return -1;
     uint32_t db = database_of(call);
-    uint32_t slot = keyspace_is_pinned(call->keyspace, db) ? pinned_slot(db) : key_slot(argv[1]);
+    uint32_t slot = keyspace_is_pinned(call->keyspace, db) ? pinned_slot(db) : key_slot(*name);
     /* The proxy sends a request without keys to any primary, and would do so again. */
     bool is_elsewhere = call->engine->permit.verdicts[slot] == SLOT_ELSEWHERE;
     return is_elsewhere && call_origin(call) == ORIGIN_HOP ? -1 : (int32_t)slot;

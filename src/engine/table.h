@@ -38,6 +38,12 @@ struct command_entry {
     struct command_statistics statistics;
 };
 
+/* The argument that names the index of a row with CMD_NAMES_INDEX. */
+static inline uint32_t command_index_place(const struct command_entry *entry)
+{
+    return entry->parent != NULL ? 2 : 1;
+}
+
 struct command_set {
     uint64_t words[COMMANDS_MAX / 64];
 };

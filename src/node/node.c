@@ -69,6 +69,7 @@
 #include "node/repl/stream_errors.h"
 #include "node/restore/restore.h"
 #include "node/rows.h"
+#include "node/search/cursors.h"
 #include "node/search/fetch.h"
 #include "node/search/flush.h"
 #include "node/search/rows_search.h"
@@ -144,6 +145,7 @@ static const struct service *const services[] = {
     &snapshot_jobs_service, /* gives those that have just started their first slice */
     &graph_cache_file_service, /* before search, whose graphs it holds */
     &search_service,        /* after all that write keys or change the role */
+    &search_cursors_service,
 
     &relay_service, /* before clients, to which it hands connections and their first bytes */
     &proxy_service, /* before clients too: it lets those go on whose replies have come */

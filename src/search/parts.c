@@ -142,6 +142,8 @@ static void code_part(struct part_codec *codec, struct query_part *part)
     } else if (kind == PART_INFO) {
         part->record = code_text(codec, part->record);
         code_stats(codec, &part->stats);
+    } else if (kind == PART_AGGREGATION) {
+        part->record = code_text(codec, part->record);
     }
 }
 
@@ -192,6 +194,7 @@ bool part_read(struct bytes text, struct query_part *part)
         body_size += row.body.size;
     }
     part->bodies = codec.rest;
+    if (part->kind == PART_AGGREGATION) return !codec.is_broken;
     const struct part_page *page = &part->page;
     /* With this limit on totals, no sum over a cluster's shards overflows. */
     return !codec.is_broken && body_size == codec.rest.size && part->total <= UINT64_MAX >> 17 &&

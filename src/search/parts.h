@@ -3,8 +3,11 @@
  * A part says all that the merge needs, so the node that merges needs neither the index nor the
  * request. A row's bytes for the client are made by its shard, and are opaque here.
  *
- *     part  = kind digest moves:text profile [page count row... body...  |  record:text stats]
+ *     part  = kind digest moves:text profile [rows | info | aggregation]
+ *     rows  = page count row... body...
+ *     info  = record:text stats
  *     row   = key:text nearness number text body-size
+ *     aggregation = record:text item...    (aggregate/collector.h)
  *
  * A number takes 8 bytes, the lowest first, and a text is its size and its bytes. A release that
  * changes the layout uses new kinds. */
@@ -19,6 +22,7 @@ enum part_kind {
     PART_INFO,
     PART_NOT_OWNER,  /* the shard was asked as the index's one owner, but the index has several */
     PART_NOT_TARGET, /* the shard was asked for slots that it does not import */
+    PART_AGGREGATION,
     PART_KIND_COUNT,
 };
 
@@ -40,8 +44,8 @@ struct query_part {
     /* PART_ROWS */
     struct part_page page;
     uint64_t total, row_count;
-    struct bytes rows, bodies; /* set by part_read */
-    /* PART_INFO */
+    struct bytes rows, bodies; /* set by part_read; `bodies` also has an aggregation's items */
+    /* PART_INFO; the record also in PART_AGGREGATION */
     struct bytes record; /* base/index_record.h */
     struct catalog_stats stats;
 };

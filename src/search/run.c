@@ -10,6 +10,7 @@
 #include "base/ensure.h"
 #include "base/error_text.h"
 #include "base/memory.h"
+#include "search/aggregate/source.h"
 #include "search/catalog_internal.h"
 #include <stdio.h>
 
@@ -35,6 +36,10 @@ struct search_run {
     struct tag_walk *tags;
     bool lists_tags;
     uint32_t tag_field;
+    /* Both are owned, or NULL. The source takes the place of the scan, or with KNN follows it. */
+    struct aggregation *aggregation;
+    struct row_source *source;
+    bool has_all_rows;             /* the aggregation needs no source any more */
     struct query_profile *profile; /* borrowed; NULL: the run is not measured */
 
     size_t request_bytes, scan_bytes; /* its parts of the catalog's sums */
@@ -79,16 +84,24 @@ static void count_scan(struct search_run *run, int64_t before)
     set_scan_bytes(run, (size_t)MAX(bytes, 0));
 }
 
+static void end_scan(struct search_run *run)
+{
+    row_source_destroy(run->source);
+    search_scan_destroy(run->scan);
+    tag_walk_destroy(run->tags);
+    run->source = NULL;
+    run->scan = NULL;
+    run->tags = NULL;
+    set_scan_bytes(run, 0);
+    upkeep_account(run->entry); /* the scan may have kept the index from being tidied */
+}
+
 /* The run's next step begins anew, as if the query had just arrived. */
 static void discard_scan(struct search_run *run)
 {
-    search_scan_destroy(run->scan);
-    tag_walk_destroy(run->tags);
-    run->scan = NULL;
-    run->tags = NULL;
-    run->has_begun = false;
-    set_scan_bytes(run, 0);
-    upkeep_account(run->entry); /* the scan may have kept the index from being tidied */
+    if (run->aggregation != NULL && run->has_begun) aggregation_rewind(run->aggregation);
+    end_scan(run);
+    run->has_begun = run->has_all_rows = false;
 }
 
 static struct search_run *first_large_run(struct search_catalog *catalog)
@@ -135,6 +148,13 @@ void search_run_list_tags(struct search_run *run, uint32_t field)
     run->tag_field = field;
 }
 
+void search_run_aggregate(struct search_run *run, struct aggregation *aggregation)
+{
+    ensure(run->request != NULL);
+    ensure(!run->has_begun);
+    run->aggregation = aggregation;
+}
+
 void search_run_measure(struct search_run *run, struct query_profile *profile)
 {
     run->profile = profile->ticks != NULL ? profile : NULL;
@@ -150,7 +170,7 @@ static void set_awaiting(struct search_run *run, bool awaits_backfill)
 static void leave_entry(struct search_run *run)
 {
     set_awaiting(run, false);
-    discard_scan(run);
+    end_scan(run);
     run->entry->catalog->request_bytes -= run->request_bytes;
     list_remove(&run->large_link);
     list_remove(&run->link);
@@ -170,6 +190,7 @@ void search_run_destroy(struct search_run *run)
 {
     if (run == NULL) return;
     if (run->entry != NULL) leave_entry(run);
+    aggregation_destroy(run->aggregation);
     search_request_destroy(run->request);
     memory_waits_now(MEMORY_INDEXES, &run->uncounted_bytes, 0);
     memory_free(run);
@@ -177,12 +198,33 @@ void search_run_destroy(struct search_run *run)
 
 /* The scan judges expiry by the time at which the run began. A key whose expiry has been extended
  * since then is stale, and its document may have the old one. */
-static void begin_scan(struct search_run *run)
+static struct search_scope scope_of(const struct search_run *run)
 {
-    struct search_scope scope = { .keyspace = run->entry->catalog->keyspace,
+    return (struct search_scope){ .keyspace = run->entry->catalog->keyspace,
                                   .db = run->entry->db,
                                   .wall_ms = run->began_ms,
                                   .slots = run->slots };
+}
+
+static void begin_source(struct search_run *run)
+{
+    int64_t before = memory_used_by_thread();
+    run->source = row_source_create(&(struct source_options){ .aggregation = run->aggregation,
+                                                              .index = run->entry->derived->index,
+                                                              .stale = &run->entry->derived->stale,
+                                                              .request = run->request,
+                                                              .scope = scope_of(run),
+                                                              .nearest = run->scan });
+    count_scan(run, before);
+}
+
+static void begin_scan(struct search_run *run)
+{
+    if (run->aggregation != NULL && !run->request->has_knn) {
+        begin_source(run);
+        return;
+    }
+    struct search_scope scope = scope_of(run);
     int64_t before = memory_used_by_thread();
     if (run->lists_tags)
         run->tags = tag_walk_create(run->entry->derived->index, run->tag_field, &scope);
@@ -204,24 +246,48 @@ static bool rows_hold(struct search_run *run, time_ms wall_ms, int64_t *work)
     return do_hold;
 }
 
+static enum run_state state_of(enum scan_state state)
+{
+    return state == SCAN_DONE ? RUN_DONE : state == SCAN_FAILED ? RUN_FAILED : RUN_MORE;
+}
+
 static enum run_state step_tags(struct search_run *run, int64_t *work, struct search_error *error)
 {
     int64_t before = memory_used_by_thread();
     enum scan_state state = tag_walk_step(run->tags, work, error);
     count_scan(run, before);
-    return state == SCAN_DONE ? RUN_DONE : state == SCAN_FAILED ? RUN_FAILED : RUN_MORE;
+    return state_of(state);
+}
+
+/* An aggregation's memory has a limit of its own, and does not count as that of the scan. */
+static enum run_state step_source(struct search_run *run, int64_t *work, struct search_error *error)
+{
+    const struct workspace *space = aggregation_workspace(run->aggregation);
+    int64_t before = memory_used_by_thread() - (int64_t)space->bytes;
+    enum scan_state state = row_source_step(run->source, work, error);
+    count_scan(run, before + (int64_t)space->bytes);
+    if (state != SCAN_DONE) return state_of(state);
+    if (run->profile != NULL) run->profile->match_count = row_source_match_count(run->source);
+    end_scan(run);
+    list_remove(&run->large_link);
+    run->has_all_rows = true;
+    return RUN_MORE;
 }
 
 static enum run_state step_scan(struct search_run *run, time_ms wall_ms, int64_t *work,
                                 struct search_error *error)
 {
     if (run->tags != NULL) return step_tags(run, work, error);
+    if (run->source != NULL) return step_source(run, work, error);
     while (*work > 0) {
         int64_t before = memory_used_by_thread();
         enum scan_state state = search_scan_step(run->scan, work, error);
         count_scan(run, before);
         if (state == SCAN_FAILED) return RUN_FAILED;
-        if (state == SCAN_DONE && rows_hold(run, wall_ms, work)) return RUN_DONE;
+        if (state != SCAN_DONE || !rows_hold(run, wall_ms, work)) continue;
+        if (run->aggregation == NULL) return RUN_DONE;
+        begin_source(run);
+        break;
     }
     return RUN_MORE;
 }
@@ -236,7 +302,9 @@ static enum run_state advance(struct search_run *run, time_ms wall_ms, int64_t *
                               struct search_error *error)
 {
     struct catalog_entry *entry = run->entry;
-    if (run->scan != NULL || run->tags != NULL) return step_scan(run, wall_ms, work, error);
+    if (run->has_all_rows) return state_of(aggregation_finish(run->aggregation, work, error));
+    if (run->scan != NULL || run->tags != NULL || run->source != NULL)
+        return step_scan(run, wall_ms, work, error);
 
     if (run->request != NULL && upkeep_is_paused(entry)) return fail(error, error_index_paused);
     set_awaiting(run, entry->backfill.is_running);
@@ -255,6 +323,8 @@ static enum run_state advance(struct search_run *run, time_ms wall_ms, int64_t *
 
 static enum query_stage stage_of(const struct search_run *run)
 {
+    if (run->has_all_rows) return STAGE_SORTING;
+    if (run->source != NULL) return STAGE_MATCHING;
     return run->scan == NULL ? STAGE_INDEXING : STAGE_MATCHING;
 }
 
@@ -303,6 +373,19 @@ const struct tag_walk *search_run_tags(const struct search_run *run)
 {
     ensure(run->tags != NULL);
     return run->tags;
+}
+
+struct aggregation *search_run_aggregation(const struct search_run *run)
+{
+    return run->aggregation;
+}
+
+struct aggregation *search_run_take_aggregation(struct search_run *run)
+{
+    struct aggregation *aggregation = run->aggregation;
+    ensure(aggregation == NULL || run->has_all_rows);
+    run->aggregation = NULL;
+    return aggregation;
 }
 
 const struct search_request *search_run_request(const struct search_run *run)

@@ -7,6 +7,7 @@
 #include "search/index/tag_walk.h"
 #include "search/profile.h"
 
+struct aggregation;
 struct search_run;
 
 /* Adopts the request. NULL as the request only waits, as FT.INFO does for an exact count. `slots`
@@ -19,6 +20,8 @@ void search_run_destroy(struct search_run *run); /* at any time; NULL is allowed
  * a field, in place of its scan. The second has the steps measured, and borrows the profile. */
 void search_run_list_tags(struct search_run *run, uint32_t field);
 void search_run_measure(struct search_run *run, struct query_profile *profile);
+/* So may this, which adopts the aggregation of the run's request. The run is done when that is. */
+void search_run_aggregate(struct search_run *run, struct aggregation *aggregation);
 
 enum run_state {
     RUN_MORE,
@@ -34,6 +37,9 @@ enum run_state search_run_step(struct search_run *run, time_ms wall_ms, int64_t 
 /* After RUN_DONE, and until the next write: each row's key exists, and matches the query. */
 const struct search_scan *search_run_scan(const struct search_run *run);
 const struct tag_walk *search_run_tags(const struct search_run *run);
+/* Both return NULL if the run has none. After the second, the run may only be destroyed. */
+struct aggregation *search_run_aggregation(const struct search_run *run);
+struct aggregation *search_run_take_aggregation(struct search_run *run);
 const struct search_request *search_run_request(const struct search_run *run);
 /* NULL once the run has failed because of its index. */
 struct catalog_entry *search_run_entry(const struct search_run *run);

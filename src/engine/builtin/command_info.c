@@ -130,12 +130,15 @@ static void reply_find_keys(struct call *call, const struct key_spec *spec)
 
 /* The name of an index is shown as a shard channel is: routed like a key, but none. Without that,
  * the cluster client of redis-py does not send the command. */
-static const struct key_spec index_specs[] = { SPEC_AT(1, .flags = KEY_IS_CHANNEL), { 0 } };
+static const struct key_spec index_specs[][2] = { { SPEC_AT(1, .flags = KEY_IS_CHANNEL) },
+                                                  { SPEC_AT(2, .flags = KEY_IS_CHANNEL) } };
 
-static void reply_specs(struct call *call, const struct command *command)
+static void reply_specs(struct call *call, const struct command_entry *entry)
 {
+    const struct command *command = entry->command;
     size_t count = 0;
-    const struct key_spec *spec = command->flags & CMD_NAMES_INDEX ? index_specs : command->keys;
+    const struct key_spec *spec = command->keys;
+    if (command->flags & CMD_NAMES_INDEX) spec = index_specs[command_index_place(entry) - 1];
     while (spec != NULL && spec[count].begin != KEY_SPEC_END) count++;
     reply_set(call, count);
     for (size_t i = 0; i < count; i++, spec++) {
@@ -163,12 +166,12 @@ static void reply_info(struct call *call, const struct command_entry *entry)
     reply_bits(call, entry->flags & ((CMD_SHOWN_LAST << 1) - 1), flag_names, COUNT_OF(flag_names),
                "");
     bool names_index = entry->flags & CMD_NAMES_INDEX;
-    reply_integer(call, names_index ? 1 : entry->key_first);
-    reply_integer(call, names_index ? 1 : entry->key_last);
+    reply_integer(call, names_index ? (int)command_index_place(entry) : entry->key_first);
+    reply_integer(call, names_index ? (int)command_index_place(entry) : entry->key_last);
     reply_integer(call, names_index ? 1 : entry->key_step);
     reply_bits(call, entry->acl, command_categories, COUNT_OF(command_categories), "@");
     reply_tips(call, command->tips);
-    reply_specs(call, command);
+    reply_specs(call, entry);
     reply_array(call, entry->sub_count);
     for (uint32_t i = 0; i < entry->sub_count; i++) reply_info(call, &entry->subs[i]);
 }

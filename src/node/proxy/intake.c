@@ -357,7 +357,8 @@ static int32_t slot_for_keyless_transaction(const struct intake *intake)
 {
     for (const struct queued_command *queued = intake->call->session->queue_first;
          queued != NULL && !is_pinned(intake); queued = queued->next)
-        if (queued->entry->flags & CMD_NAMES_INDEX) return (int32_t)key_slot(queued->argv[1]);
+        if (queued->entry->flags & CMD_NAMES_INDEX)
+            return (int32_t)key_slot(queued->argv[command_index_place(queued->entry)]);
     return slot_for_keyless(intake);
 }
 

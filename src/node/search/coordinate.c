@@ -10,6 +10,7 @@
 #include "base/number.h"
 #include "node/core/state.h"
 #include "node/proxy/gather.h"
+#include "node/search/cursors.h"
 #include "node/search/query.h"
 #include "resp/read.h"
 
@@ -29,6 +30,10 @@ struct coordination {
     size_t part_count;
     struct buffer profiles; /* a struct shard_profile for each part, if the query is profiled */
     time_ms repeat_at_ms, repeat_until_ms; /* 0: there was no repeat */
+    /* The merge of an aggregation takes slices. Both are owned, and NULL before it begins. */
+    struct aggregation *aggregation;
+    struct search_definition *definition;
+    size_t merged_count; /* of the parts */
 };
 
 struct coordination *coordination_create(const struct query_style *style, bool may_omit)
@@ -49,6 +54,8 @@ void coordination_destroy(struct coordination *coordination)
 {
     if (coordination == NULL) return;
     forget_parts(coordination);
+    aggregation_destroy(coordination->aggregation);
+    search_definition_destroy(coordination->definition);
     memory_free(coordination->gathers);
     memory_free(coordination->parts);
     buffer_fini(&coordination->profiles);
@@ -137,6 +144,11 @@ static bool ask_targets(struct coordination *coordination, struct call *call)
 
 /* ---- The parts. A function that returns false has replied ---- */
 
+static bool is_answer_to(const struct call *call, enum part_kind kind)
+{
+    return kind == query_part_kind(call) || kind == PART_NOT_OWNER || kind == PART_NOT_TARGET;
+}
+
 static bool read_part(struct call *call, struct bytes reply, struct query_part *part)
 {
     struct resp_head head;
@@ -145,11 +157,10 @@ static bool read_part(struct call *call, struct bytes reply, struct query_part *
         reply_error_bytes(call, head.text, true);
         return false;
     }
-    enum part_kind other = query_is_info(call) ? PART_ROWS : PART_INFO;
     if (has_head && head.type == RESP_BULK && head.number >= 0 &&
         (uint64_t)head.number <= reply.size - head.consumed &&
         part_read(bytes_of(reply.data + head.consumed, (size_t)head.number), part) &&
-        part->kind != other && part->moves.size % sizeof(struct part_move) == 0)
+        is_answer_to(call, part->kind) && part->moves.size % sizeof(struct part_move) == 0)
         return true;
     reply_error(call, error_part_unreadable);
     return false;
@@ -193,13 +204,19 @@ static const char *why_not_merged(const struct coordination *coordination)
     return parts_agree(parts, coordination->part_count) ? NULL : error_index_differs;
 }
 
+/* NULL: the part's record is malformed. The caller frees the record either way. */
+static struct search_definition *read_definition(const struct query_part *part,
+                                                 struct index_record *record)
+{
+    struct search_error error;
+    if (!index_record_parse(part->record, record)) return NULL;
+    return search_definition_create(record->argv, record->argc, &error);
+}
+
 static void reply_info(const struct coordination *coordination, struct call *call)
 {
     struct index_record record = { 0 };
-    struct search_error error;
-    struct search_definition *definition = NULL;
-    if (index_record_parse(coordination->parts[0].record, &record))
-        definition = search_definition_create(record.argv, record.argc, &error);
+    struct search_definition *definition = read_definition(coordination->parts, &record);
     if (definition != NULL && query_command_of(call) == READS_EXPLANATION) {
         reply_explanation(call, definition, &coordination->style);
     } else if (definition != NULL) {
@@ -228,6 +245,55 @@ static void reply_rows(const struct coordination *coordination, struct call *cal
     memory_free(page.bodies);
 }
 
+/* ---- Aggregations ---- */
+
+/* The steps name fields, so they are read by the shards' definition. False: the call is answered.
+ */
+static bool begin_merge(struct coordination *coordination, struct call *call)
+{
+    struct index_record record = { 0 };
+    coordination->definition = read_definition(coordination->parts, &record);
+    index_record_fini(&record);
+    if (coordination->definition == NULL) {
+        reply_error(call, error_part_unreadable);
+        return false;
+    }
+    struct search_request *request;
+    coordination->aggregation = cursors_create_aggregation(
+        call, coordination->definition, coordination->style.default_dialect, &request);
+    search_request_destroy(request);
+    return coordination->aggregation != NULL;
+}
+
+/* The owners' parts come first, so a key that has moved counts as its source has found it. */
+static enum coordination_state merge_aggregation(struct coordination *coordination,
+                                                 struct call *call)
+{
+    if (coordination->aggregation == NULL && !begin_merge(coordination, call))
+        return COORDINATION_ANSWERED;
+    struct aggregation *aggregation = coordination->aggregation;
+    struct search_error error;
+    int64_t work = command_slice_work(call);
+    enum scan_state state = SCAN_DONE;
+    while (state == SCAN_DONE && coordination->merged_count < coordination->part_count) {
+        struct query_part *part = &coordination->parts[coordination->merged_count];
+        state = aggregation_merge(aggregation, &part->bodies, &work, &error);
+        coordination->merged_count += state == SCAN_DONE;
+    }
+    if (state == SCAN_DONE) {
+        forget_parts(coordination);
+        state = aggregation_finish(aggregation, &work, &error);
+    }
+    if (state == SCAN_MORE) return COORDINATION_WORKS;
+    if (state == SCAN_FAILED) {
+        reply_error(call, error.text);
+    } else {
+        coordination->aggregation = NULL;
+        cursors_reply(call, aggregation, coordination->definition, coordination->style.is_flat);
+    }
+    return COORDINATION_ANSWERED;
+}
+
 /* ---- Steps ---- */
 
 static enum coordination_state repeat_or_fail(struct coordination *coordination, struct call *call,
@@ -253,6 +319,7 @@ static bool waits(const struct coordination *coordination)
 
 enum coordination_state coordination_step(struct coordination *coordination, struct call *call)
 {
+    if (coordination->aggregation != NULL) return merge_aggregation(coordination, call);
     if (call->now_ms < coordination->repeat_at_ms) return COORDINATION_PAUSES;
     while (!waits(coordination)) {
         if (coordination->gather_count == 0) {
@@ -268,6 +335,7 @@ enum coordination_state coordination_step(struct coordination *coordination, str
         const char *error = why_not_merged(coordination);
         if (error != NULL) return repeat_or_fail(coordination, call, error);
         if (coordination->gather_count == 1 && ask_targets(coordination, call)) continue;
+        if (query_part_kind(call) == PART_AGGREGATION) return merge_aggregation(coordination, call);
         (query_is_info(call) ? reply_info : reply_rows)(coordination, call);
         return COORDINATION_ANSWERED;
     }

@@ -20,6 +20,7 @@ struct shard_part {
     struct query_profile profile;
     bool is_imported; /* the slots belong to another shard, which moves their keys here */
     struct slot_set slots;
+    struct slot_set loose_slots; /* of an aggregation: those that move key by key */
 };
 
 static void shard_part_destroy(void *state)
@@ -85,6 +86,33 @@ static void write_moves(const struct call *call, const struct shard_part *part, 
     }
 }
 
+/* Returns whether there is any. */
+static bool find_moving_slots(const struct call *call, const struct shard_part *part,
+                              struct slot_set *moving)
+{
+    struct buffer list = { 0 };
+    write_moves(call, part, &list);
+    const struct part_move *moves = (const struct part_move *)list.data;
+    size_t count = list.size / sizeof(*moves);
+    *moving = part->is_imported ? part->slots : (struct slot_set){ 0 };
+    for (size_t i = 0; i < count; i++)
+        slot_set_add(moving, moves[i].slot[0] + 256u * moves[i].slot[1]);
+    buffer_fini(&list);
+    return part->is_imported || count > 0;
+}
+
+/* A slot that begins to move has rows in the groups already, which its target would count again.
+ * False: the call is answered. */
+static bool has_same_moves(struct call *call, const struct shard_part *part)
+{
+    struct slot_set moving;
+    if (search_run_aggregation(part->run) == NULL || !find_moving_slots(call, part, &moving) ||
+        memcmp(&moving, &part->loose_slots, sizeof(moving)) == 0)
+        return true;
+    gather_send_back(call, "slots keep beginning to move");
+    return false;
+}
+
 /* ---- The part ---- */
 
 static bool read_style(const struct call *call, struct query_style *style)
@@ -138,6 +166,11 @@ static bool begin(struct call *call, struct call *inner, struct shard_part *part
     profile_begin_slice(&part->profile);
     part->run = query_run_create(inner, entry, &part->style, part->slots.bits, &part->page);
     if (part->run == NULL) return false;
+    if (search_run_aggregation(part->run) != NULL) {
+        bool has_moves = find_moving_slots(call, part, &part->loose_slots);
+        aggregation_make_part(search_run_aggregation(part->run),
+                              has_moves ? part->loose_slots.bits : NULL);
+    }
     search_run_measure(part->run, &part->profile);
     profile_charge(&part->profile, STAGE_PARSING);
     return true;
@@ -148,14 +181,16 @@ static void reply_result(struct call *inner, const struct shard_part *part)
     const struct catalog_entry *entry = search_run_entry(part->run);
     struct buffer moves = { 0 }, record = { 0 };
     write_moves(inner, part, &moves);
-    struct query_part head = { .kind = query_is_info(inner) ? PART_INFO : PART_ROWS,
+    struct query_part head = { .kind = query_part_kind(inner),
                                .digest = part_digest(catalog_definition(entry)),
                                .moves = buffer_bytes(&moves),
                                .profile = part->profile,
                                .page = part->page };
-    if (head.kind == PART_INFO) {
-        stored_write(entry, INDEX_LOAD, &record);
-        head.record = buffer_bytes(&record);
+    if (head.kind != PART_ROWS) stored_write(entry, INDEX_LOAD, &record);
+    head.record = buffer_bytes(&record);
+    if (head.kind == PART_AGGREGATION) {
+        reply_aggregated_part(inner, search_run_aggregation(part->run), &head);
+    } else if (head.kind == PART_INFO) {
         catalog_stats_read(entry, &head.stats);
         /* The target's other figures are in the part for its own slots. */
         if (part->is_imported)
@@ -177,7 +212,7 @@ static enum run_state step(struct call *call, struct call *inner, struct shard_p
 {
     profile_begin_slice(&part->profile);
     if (part->run == NULL && !begin(call, inner, part)) return RUN_FAILED;
-    if (!has_slots(call, part)) return RUN_FAILED;
+    if (!has_slots(call, part) || !has_same_moves(call, part)) return RUN_FAILED;
     enum run_state state = query_advance(inner, part->run);
     if (state == RUN_DONE) reply_result(inner, part);
     return state;

@@ -8,6 +8,7 @@
 #include "config/config.h"
 #include "engine/wait/yield.h"
 #include "node/core/state.h"
+#include "node/search/cursors.h"
 #include "search/arguments.h"
 
 struct query {
@@ -68,9 +69,10 @@ static void begin_coordination(const struct call *call, struct query *query)
 {
     search_run_destroy(query->run);
     query->run = NULL;
-    if (query_command_of(call) != READS_INFO)
-        search_request_peek(call->argv + 2, call->argc - 2, &query->style.timeout_ms,
-                            &query->may_omit);
+    enum query_command command = query_command_of(call);
+    if (command != READS_INFO)
+        (command == READS_AGGREGATION ? aggregate_pipeline_peek : search_request_peek)(
+            call->argv + 2, call->argc - 2, &query->style.timeout_ms, &query->may_omit);
     query->coordination = coordination_create(&query->style, query->may_omit);
 }
 
@@ -105,6 +107,10 @@ static void reply_own(struct call *call, const struct query *query)
     const struct catalog_entry *entry = search_run_entry(query->run);
     switch (query_command_of(call)) {
     case READS_ROWS: reply_search_rows(call, query->run, &query->style, NULL); break;
+    case READS_AGGREGATION:
+        cursors_reply(call, search_run_take_aggregation(query->run), catalog_definition(entry),
+                      query->style.is_flat);
+        break;
     case READS_TAGS: reply_tags(call, query->run, query->style.is_flat, NULL); break;
     case READS_INFO: reply_own_info(call, entry); break;
     case READS_EXPLANATION:

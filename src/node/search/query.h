@@ -4,12 +4,14 @@
  *   query_steps    finding the index, reading the request, and running a slice
  *   coordinate     asking the shards for their parts, and replying with the merge
  *   part           FT._PART, by which a shard gives its part
+ *   cursors        the memory and the cursors of aggregations
  *   reply_*        the replies */
 #ifndef EIR_NODE_SEARCH_QUERY_H
 #define EIR_NODE_SEARCH_QUERY_H
 
 #include "cluster/codec/types.h"
 #include "node/search/commands.h"
+#include "search/aggregate/aggregation.h"
 #include "search/parts.h"
 
 /* How a request is read and answered. The node that the client has reached decides it for all
@@ -24,10 +26,19 @@ struct query_style {
 /* ---- query_steps.c. A function that returns NULL has replied ---- */
 
 /* FT.PROFILE is none of these: it carries one. */
-enum query_command { READS_ROWS, READS_TAGS, READS_INFO, READS_EXPLANATION, READS_NOTHING };
+enum query_command {
+    READS_ROWS,
+    READS_AGGREGATION,
+    READS_TAGS,
+    READS_INFO,
+    READS_EXPLANATION,
+    READS_NOTHING
+};
 enum query_command query_command_of(const struct call *call);
 /* Whether the command needs only the definition and the figures of its index, and no documents. */
 bool query_is_info(const struct call *call);
+/* The kind of the parts with which shards answer the command. */
+enum part_kind query_part_kind(const struct call *call);
 /* Finds the call's index, if its client may read it. */
 struct catalog_entry *query_find_index(struct call *call);
 struct search_request *query_request_create(struct call *call,
@@ -48,7 +59,12 @@ struct coordination;
 
 struct coordination *coordination_create(const struct query_style *style, bool may_omit);
 void coordination_destroy(struct coordination *coordination); /* NULL is allowed */
-enum coordination_state { COORDINATION_ANSWERED, COORDINATION_SLEEPS, COORDINATION_PAUSES };
+enum coordination_state {
+    COORDINATION_ANSWERED,
+    COORDINATION_SLEEPS,
+    COORDINATION_PAUSES,
+    COORDINATION_WORKS
+};
 enum coordination_state coordination_step(struct coordination *coordination, struct call *call);
 
 struct shard_profile {
@@ -91,6 +107,14 @@ size_t reply_size_max(const struct call *call);
 void reply_tags(struct call *call, const struct search_run *run, bool is_flat,
                 struct query_part *part);
 void reply_merged_tags(struct call *call, const struct merged_page *page, bool is_flat);
+/* Replies with `count` rows of a finished aggregation. False: they are too large. */
+bool reply_aggregated_rows(struct call *call, struct aggregation *aggregation, size_t first,
+                           size_t count, bool is_flat);
+void reply_aggregated_part(struct call *call, const struct aggregation *aggregation,
+                           const struct query_part *part);
+/* What stands before and after `count` rows, each of which has `width` values in a flat reply. */
+void reply_page_head(struct call *call, bool is_flat, uint64_t total, size_t count, size_t width);
+void reply_page_tail(struct call *call, bool is_flat, uint64_t total);
 void reply_explanation(struct call *call, const struct search_definition *definition,
                        const struct query_style *style);
 /* Wraps the query's reply, which begins at `start`. */

@@ -1,5 +1,6 @@
 /* The steps of a query on this node's own index, whether for a client or as a shard's part. */
 #include "engine/wait/yield.h"
+#include "node/search/cursors.h"
 #include "node/search/query.h"
 #include "search/arguments.h"
 
@@ -27,11 +28,9 @@ enum query_command query_command_of(const struct call *call)
         const char *name;
         enum query_command command;
     } rows[] = {
-        { "ft.search", READS_ROWS },
-        { "ft.info", READS_INFO },
-        { "ft.tagvals", READS_TAGS },
-        { "ft.explain", READS_EXPLANATION },
-        { "ft.explaincli", READS_EXPLANATION },
+        { "ft.search", READS_ROWS },         { "ft.aggregate", READS_AGGREGATION },
+        { "ft.info", READS_INFO },           { "ft.tagvals", READS_TAGS },
+        { "ft.explain", READS_EXPLANATION }, { "ft.explaincli", READS_EXPLANATION },
     };
     for (size_t i = 0; i < COUNT_OF(rows); i++)
         if (strcmp(call->command->name, rows[i].name) == 0) return rows[i].command;
@@ -42,6 +41,12 @@ bool query_is_info(const struct call *call)
 {
     enum query_command command = query_command_of(call);
     return command == READS_INFO || command == READS_EXPLANATION;
+}
+
+enum part_kind query_part_kind(const struct call *call)
+{
+    if (query_is_info(call)) return PART_INFO;
+    return query_command_of(call) == READS_AGGREGATION ? PART_AGGREGATION : PART_ROWS;
 }
 
 struct catalog_entry *query_find_index(struct call *call)
@@ -87,12 +92,27 @@ static struct search_run *create_for_tags(struct call *call, struct catalog_entr
     return run;
 }
 
+static struct search_run *create_for_aggregation(struct call *call, struct catalog_entry *entry,
+                                                 struct query_style *style, const uint8_t *slots)
+{
+    struct search_request *request;
+    struct aggregation *aggregation = cursors_create_aggregation(call, catalog_definition(entry),
+                                                                 style->default_dialect, &request);
+    if (aggregation == NULL) return NULL;
+    if (request->timeout_ms >= 0) style->timeout_ms = request->timeout_ms;
+    struct search_run *run = search_run_create(index_catalog(call), entry, request, slots);
+    search_run_aggregate(run, aggregation);
+    return run;
+}
+
 struct search_run *query_run_create(struct call *call, struct catalog_entry *entry,
                                     struct query_style *style, const uint8_t *slots,
                                     struct part_page *page)
 {
     if (query_is_info(call)) return search_run_create(index_catalog(call), entry, NULL, slots);
     if (query_command_of(call) == READS_TAGS) return create_for_tags(call, entry, slots);
+    if (query_command_of(call) == READS_AGGREGATION)
+        return create_for_aggregation(call, entry, style, slots);
     struct search_request *request = query_request_create(call, catalog_definition(entry), style);
     if (request == NULL) return NULL;
     if (request->timeout_ms >= 0) style->timeout_ms = request->timeout_ms;

@@ -374,7 +374,7 @@ static void write_row(struct result_page *page, const struct search_row *row)
 
 /* ---- The page ---- */
 
-static void write_head(struct call *call, bool is_flat, uint64_t total, size_t count, size_t width)
+void reply_page_head(struct call *call, bool is_flat, uint64_t total, size_t count, size_t width)
 {
     if (is_flat) {
         reply_array(call, 1 + count * width);
@@ -390,7 +390,7 @@ static void write_head(struct call *call, bool is_flat, uint64_t total, size_t c
     reply_array(call, count);
 }
 
-static void write_tail(struct call *call, bool is_flat, uint64_t total)
+void reply_page_tail(struct call *call, bool is_flat, uint64_t total)
 {
     if (is_flat) return;
     reply_simple(call, "total_results");
@@ -403,12 +403,12 @@ static void write_page(struct result_page *page, const struct search_scan *scan)
 {
     size_t count = search_scan_row_count(scan);
     size_t width = search_request_row_width(page->request);
-    write_head(page->call, page->is_flat, search_scan_total(scan), count, width);
+    reply_page_head(page->call, page->is_flat, search_scan_total(scan), count, width);
     for (size_t i = 0; i < count && goes_on(page); i++) {
         struct search_row row = search_scan_row_at(scan, i);
         write_row(page, &row);
     }
-    write_tail(page->call, page->is_flat, search_scan_total(scan));
+    reply_page_tail(page->call, page->is_flat, search_scan_total(scan));
 }
 
 /* A part is one bulk string, which no node has to parse. The rows are written first, as for the
@@ -503,7 +503,7 @@ void reply_merged_rows(struct call *call, const struct merged_page *page, size_t
         reply_error(call, error_reply_too_large);
         return;
     }
-    write_head(call, is_flat, page->total, page->count, width);
+    reply_page_head(call, is_flat, page->total, page->count, width);
     for (size_t i = 0; i < page->count; i++) output_append(call->writer->output, page->bodies[i]);
-    write_tail(call, is_flat, page->total);
+    reply_page_tail(call, is_flat, page->total);
 }

@@ -6,6 +6,7 @@
 
 #include "node/search/change.h"
 #include "node/search/commands.h"
+#include "node/search/cursors.h"
 
 #define OF_SEARCH .acl = ACL_SEARCH, .group = GROUP_MODULE, .since = "9.1.0"
 #define READS     (CMD_READ | CMD_NAMES_INDEX)
@@ -17,6 +18,22 @@
 #define INTERNAL (CMD_NO_AUTH | CMD_NO_SCRIPT | CMD_NO_MULTI)
 
 /* clang-format off */
+static const struct command cursor_subcommands[] = {
+    { .name = "read", .run = ft_cursor_read, .arity = -4, .flags = READS, OF_SEARCH,
+      .args = "index cursor:integer [COUNT=count:integer]", .complexity = "O(N) for N rows.",
+      .is_ours = true,
+      .summary = "Returns the next rows of an aggregation." },
+    { .name = "del", .run = ft_cursor_del, .arity = 4, .flags = READS, OF_SEARCH,
+      .args = "index cursor:integer", .complexity = "O(1)",
+      .is_ours = true,
+      .summary = "Ends a cursor, and frees its rows." },
+    { .name = "help", .run = ft_cursor_help, .arity = 2, .flags = CMD_LOADING | CMD_STALE,
+      OF_SEARCH, .complexity = "O(1)",
+      .is_ours = true,
+      .summary = "Returns helpful text about the different subcommands." },
+    { 0 },
+};
+
 const struct command node_search_rows[] = {
     { .name = "ft.create", .run = ft_change, .arity = -5, .flags = DEFINES, OF_SEARCH,
       .args = "index [ON=key-type(HASH|JSON)] [PREFIX=prefixes{count:integer prefix...}] "
@@ -61,6 +78,16 @@ const struct command node_search_rows[] = {
       .complexity = "O(N) for N documents that are evaluated.",
       .is_ours = true,
       .summary = "Returns the documents of a search index that match a query." },
+    { .name = "ft.aggregate", .run = ft_search, .arity = -3, .flags = READS, OF_SEARCH,
+      .args = "index query [step...] "
+              "[WITHCURSOR=cursor{[COUNT=count:integer] [MAXIDLE=milliseconds:integer]}] "
+              "[PARAMS=params{count:integer word...}] [DIALECT=dialect:integer] [option...]",
+      .complexity = "O(N log N) for N documents that match.",
+      .is_ours = true, .more = "[The reference of aggregations](aggregations.md) has the steps.",
+      .summary = "Groups, computes and sorts the documents that match a query." },
+    { .name = "ft.cursor", .arity = -2, OF_SEARCH, .complexity = "Depends on subcommand.",
+      .is_ours = true, .subcommands = cursor_subcommands,
+      .summary = "A container for the commands on the cursors of aggregations." },
     { .name = "ft.info", .run = ft_info, .arity = -2, .flags = READS, OF_SEARCH,
       .args = "index", .complexity = "O(N) for N fields.",
       .is_ours = true,

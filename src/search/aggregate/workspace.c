@@ -78,6 +78,13 @@ void workspace_append(struct workspace *space, struct buffer *buffer, struct byt
     buffer->size += bytes.size;
 }
 
+void workspace_release(struct workspace *space, struct buffer *buffer)
+{
+    workspace_give(space, buffer->capacity);
+    buffer_fini(buffer);
+    *buffer = (struct buffer){ 0 };
+}
+
 struct bytes workspace_keep(struct workspace *space, struct bytes text)
 {
     if (text.size == 0 || !workspace_spend(space, text.size)) return BYTES_EMPTY;

@@ -42,6 +42,8 @@ void workspace_free(struct workspace *space, void *block, size_t size);
 /* Like buffer_reserve, but NULL if the workspace has failed. */
 char *workspace_reserve(struct workspace *space, struct buffer *buffer, size_t more);
 void workspace_append(struct workspace *space, struct buffer *buffer, struct bytes bytes);
+/* Frees a buffer that has grown by those two, and leaves it empty. */
+void workspace_release(struct workspace *space, struct buffer *buffer);
 
 /* ---- One row. It is worked off in one step, so its work has a limit ---- */
 

@@ -57,8 +57,8 @@ class Replies(eirtest.TestCase):
                 ("FT.DROPINDEX i D", "Unknown argument `D`"),
                 ("FT.ALIASUPDATE i i", "Alias is the name of an index"),
                 ("FT.ALIASDEL i", "Alias does not exist"),
-                ("FT.AGGREGATE i *", "ERR unknown command 'FT.AGGREGATE', which is not among this "
-                                     "server's search commands")):
+                ("FT.SYNDUMP i", "ERR unknown command 'FT.SYNDUMP', which is not among this "
+                                 "server's search commands")):
             self.assertEqual(str(client.ask(*request.split())), error)
 
     def test_info_tells_of_vectors_failures_and_aliases(self):

@@ -1,0 +1,274 @@
+/* Keeping, finding and expiring cursors. There are few, so they stand in a list. */
+#include "node/search/cursors.h"
+
+#include "base/error_text.h"
+#include "base/number.h"
+#include "engine/acl/acl.h"
+#include "node/core/state.h"
+#include "node/search/query.h"
+#include "search/arguments.h"
+
+/* Ids are exact in the numbers of JavaScript and Lua, and Lua prints 14 digits of them. */
+#define ID_BITS 46
+
+struct search_cursor {
+    struct list_link link;
+    uint64_t id;
+    struct aggregation *aggregation; /* owned */
+    size_t row_at;
+    uint64_t count; /* of the rows in one reply */
+    time_ms expiry_ms;
+
+    struct row_arena arena;  /* has the texts below */
+    struct bytes user, name; /* as the client has named the index */
+    uint32_t db;
+    struct search_definition index; /* only its name and prefixes */
+    uint64_t index_id;              /* of this node's own index; 0: it had none */
+    bool was_replica;
+};
+
+struct search_cursors {
+    struct list open; /* of struct search_cursor */
+    size_t count;
+    struct memory_quota quota;
+};
+
+static struct search_cursors *cursors_of(const struct node *node)
+{
+    return service_state(node, &search_cursors_service);
+}
+
+static const struct hash_key *hash_key_of(const struct call *call)
+{
+    return &keyspace_value_rules(call->keyspace)->hash_key;
+}
+
+/* Clients see what is made of these numbers, and must not learn the node's others from that. */
+static uint64_t draw(const struct call *call)
+{
+    uint64_t number = prng_next(&node_of(call)->prng);
+    return hash_bytes(hash_key_of(call), bytes_of(&number, sizeof(number)));
+}
+
+struct aggregation *cursors_create_aggregation(struct call *call,
+                                               const struct search_definition *definition,
+                                               unsigned default_dialect,
+                                               struct search_request **request)
+{
+    struct aggregation_options options = { .quota = &cursors_of(node_of(call))->quota,
+                                           .hash_key = *hash_key_of(call),
+                                           .seed = draw(call),
+                                           .default_dialect = default_dialect };
+    size_t memory_max = engine_settings(call->engine)->memory_max;
+    options.quota->bytes_max =
+        MIN(memory_max != 0 ? memory_max : SIZE_MAX, (size_t)SEARCH_AGGREGATIONS_SIZE_MAX);
+    struct search_error error;
+    struct aggregation *aggregation =
+        aggregation_create(definition, call->argv + 2, call->argc - 2, &options, request, &error);
+    if (aggregation == NULL) reply_error(call, error.text);
+    return aggregation;
+}
+
+/* ---- One cursor ---- */
+
+static struct search_cursor *find_by_id(struct search_cursors *cursors, uint64_t id)
+{
+    LIST_EACH(&cursors->open, struct search_cursor, cursor, link)
+    {
+        if (cursor->id == id) return cursor;
+    }
+    return NULL;
+}
+
+static uint64_t id_of_index(const struct call *call, struct bytes name)
+{
+    const struct catalog_entry *entry = index_find(call, name);
+    return entry != NULL ? catalog_id(entry) : 0;
+}
+
+static struct bytes user_of(const struct call *call)
+{
+    return bytes_text(session_user_name(acl_caller(call)));
+}
+
+static void cursor_destroy(struct search_cursors *cursors, struct search_cursor *cursor)
+{
+    list_remove(&cursor->link);
+    cursors->count--;
+    row_arena_fini(&cursor->arena);
+    aggregation_destroy(cursor->aggregation);
+    memory_free(cursor);
+}
+
+/* Adopts the aggregation, whose workspace fails if there is no memory for the cursor. */
+static struct search_cursor *cursor_create(struct call *call, struct aggregation *aggregation,
+                                           const struct search_definition *definition)
+{
+    struct search_cursors *cursors = cursors_of(node_of(call));
+    struct search_cursor *cursor = memory_alloc(sizeof(*cursor));
+    *cursor = (struct search_cursor){ .aggregation = aggregation,
+                                      .count = aggregation_pipeline(aggregation)->cursor_count,
+                                      .arena.space = aggregation_workspace(aggregation),
+                                      .db = (uint32_t)call->session->db,
+                                      .index_id = id_of_index(call, definition->name),
+                                      .was_replica = node_is_replica(node_of(call)) };
+    while (cursor->id == 0 || find_by_id(cursors, cursor->id) != NULL)
+        cursor->id = draw(call) >> (64 - ID_BITS);
+    list_append(&cursors->open, &cursor->link);
+    cursors->count++;
+
+    struct row_arena *arena = &cursor->arena;
+    cursor->user = row_arena_keep(arena, user_of(call));
+    cursor->name = row_arena_keep(arena, call_arg(call, 1));
+    cursor->index.name = row_arena_keep(arena, definition->name);
+    cursor->index.prefix_count = definition->prefix_count;
+    cursor->index.prefixes =
+        row_arena_alloc(arena, definition->prefix_count * sizeof(struct bytes));
+    for (size_t i = 0; cursor->index.prefixes != NULL && i < definition->prefix_count; i++)
+        cursor->index.prefixes[i] = row_arena_keep(arena, definition->prefixes[i]);
+    return cursor;
+}
+
+/* Replies with the next rows. False: they are too large, and the cursor stays where it was. */
+static bool reply_next(struct call *call, struct search_cursor *cursor, bool is_flat)
+{
+    struct aggregation *aggregation = cursor->aggregation;
+    size_t left = aggregation_row_count(aggregation) - cursor->row_at;
+    size_t count = MIN(left, cursor->count);
+    struct output_mark start = output_mark(call->writer->output);
+    if (!reply_aggregated_rows(call, aggregation, cursor->row_at, count, is_flat)) return false;
+    output_insert(call->writer->output, start, BYTES("*2\r\n"));
+    reply_integer(call, count < left ? (int64_t)cursor->id : 0);
+    cursor->row_at += count;
+    cursor->expiry_ms = call->now_ms + (time_ms)aggregation_pipeline(aggregation)->cursor_idle_ms;
+    if (count == left) cursor_destroy(cursors_of(node_of(call)), cursor);
+    return true;
+}
+
+void cursors_reply(struct call *call, struct aggregation *aggregation,
+                   const struct search_definition *definition, bool is_flat)
+{
+    size_t row_count = aggregation_row_count(aggregation);
+    if (!aggregation_pipeline(aggregation)->has_cursor) {
+        reply_aggregated_rows(call, aggregation, 0, row_count, is_flat);
+        aggregation_destroy(aggregation);
+        return;
+    }
+    struct search_cursors *cursors = cursors_of(node_of(call));
+    struct search_cursor *cursor = cursor_create(call, aggregation, definition);
+    struct search_error error;
+    if (aggregation_end_slice(aggregation, true, &error) == SCAN_FAILED)
+        reply_error(call, error.text);
+    else if (cursors->count > SEARCH_CURSORS_MAX && row_count > cursor->count)
+        reply_error(call, error_too_many_cursors);
+    else if (reply_next(call, cursor, is_flat))
+        return;
+    cursor_destroy(cursors, cursor);
+}
+
+/* ---- FT.CURSOR ---- */
+
+/* A node that has changed its role, or has lost or replaced the index, may have other data. */
+static bool has_ended(const struct call *call, const struct search_cursor *cursor)
+{
+    if (call->now_ms > cursor->expiry_ms) return true;
+    if (cursor->was_replica != node_is_replica(node_of(call))) return true;
+    return cursor->index_id != 0 && cursor->index_id != id_of_index(call, cursor->index.name);
+}
+
+static bool belongs_to(const struct call *call, const struct search_cursor *cursor)
+{
+    struct bytes name = call_arg(call, 2);
+    if (cursor->db != (uint32_t)call->session->db || !bytes_equal(cursor->user, user_of(call)))
+        return false;
+    return bytes_equal(name, cursor->name) || bytes_equal(name, cursor->index.name) ||
+           (cursor->index_id != 0 && cursor->index_id == id_of_index(call, name));
+}
+
+/* Another user's cursor looks like none. NULL: the call is answered. */
+static struct search_cursor *find_cursor(struct call *call, const char *missing)
+{
+    struct search_cursors *cursors = cursors_of(node_of(call));
+    uint64_t id;
+    if (!number_parse_unsigned(call_arg(call, 3), &id)) {
+        reply_error(call, "Bad cursor ID");
+        return NULL;
+    }
+    struct search_cursor *cursor = find_by_id(cursors, id);
+    if (cursor != NULL && belongs_to(call, cursor)) {
+        if (!has_ended(call, cursor)) return cursor;
+        cursor_destroy(cursors, cursor);
+    }
+    reply_error(call, missing);
+    return NULL;
+}
+
+void ft_cursor_read(struct call *call)
+{
+    uint64_t count = 0;
+    struct search_error error;
+    struct arguments arguments = { call->argv, call->argc, .at = 4, .error = &error };
+    if ((arguments_accept(&arguments, "COUNT") &&
+         !arguments_integer(&arguments, "COUNT", 0, SEARCH_ROWS_MAX, &count)) ||
+        (arguments_left(&arguments) > 0 && !arguments_fail_unknown(&arguments))) {
+        reply_error(call, error.text);
+        return;
+    }
+    struct search_cursor *cursor = find_cursor(call, error_cursor_not_found);
+    if (cursor == NULL || !index_permit(call, &cursor->index, ACL_READS)) return;
+    if (count > 0) cursor->count = count;
+    reply_next(call, cursor, index_replies_flat(call));
+}
+
+void ft_cursor_del(struct call *call)
+{
+    struct search_cursor *cursor = find_cursor(call, "Cursor does not exist");
+    if (cursor == NULL) return;
+    cursor_destroy(cursors_of(node_of(call)), cursor);
+    reply_ok(call);
+}
+
+void ft_cursor_help(struct call *call)
+{
+    static const char *const lines[] = {
+        "READ <index> <cursor> [COUNT <count>]",
+        "    Return the next rows of FT.AGGREGATE ... WITHCURSOR, and the cursor; 0 at the end.",
+        "DEL <index> <cursor>",
+        "    End the cursor, and free its rows.",
+        NULL,
+    };
+    reply_help(call, lines);
+}
+
+/* ---- The service ---- */
+
+static void cursors_init(struct node *node)
+{
+    list_init(&cursors_of(node)->open);
+}
+
+static void end_cursors_before(struct search_cursors *cursors, time_ms now_ms)
+{
+    LIST_EACH(&cursors->open, struct search_cursor, cursor, link)
+    {
+        if (cursor->expiry_ms < now_ms) cursor_destroy(cursors, cursor);
+    }
+}
+
+static void cursors_cron(struct node *node)
+{
+    end_cursors_before(cursors_of(node), node->clock.now_ms);
+}
+
+static void cursors_fini(struct node *node)
+{
+    end_cursors_before(cursors_of(node), TIME_NEVER);
+}
+
+const struct service search_cursors_service = {
+    .name = "search_cursors",
+    .size = sizeof(struct search_cursors),
+    .create = cursors_init,
+    .destroy = cursors_fini,
+    .turn[PHASE_CRON] = cursors_cron,
+};

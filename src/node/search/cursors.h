@@ -1,0 +1,27 @@
+/* The cursors of FT.AGGREGATE, and the limit that a node's aggregations and cursors share.
+ *
+ * A cursor holds a finished result at the node that the client has reached. So it needs no index or
+ * shard, holds up no tidying, and shows none of the writes that follow its aggregation. */
+#ifndef EIR_NODE_SEARCH_CURSORS_H
+#define EIR_NODE_SEARCH_CURSORS_H
+
+#include "engine/call.h"
+#include "node/core/service.h"
+#include "search/aggregate/aggregation.h"
+
+/* Reads the call's FT.AGGREGATE. The caller owns `*request`. NULL: the call is answered. */
+struct aggregation *cursors_create_aggregation(struct call *call,
+                                               const struct search_definition *definition,
+                                               unsigned default_dialect,
+                                               struct search_request **request);
+/* Adopts a finished aggregation, and replies with its rows, or with the first ones and a cursor. */
+void cursors_reply(struct call *call, struct aggregation *aggregation,
+                   const struct search_definition *definition, bool is_flat);
+
+void ft_cursor_read(struct call *call);
+void ft_cursor_del(struct call *call);
+void ft_cursor_help(struct call *call);
+
+extern const struct service search_cursors_service;
+
+#endif

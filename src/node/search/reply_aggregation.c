@@ -1,0 +1,98 @@
+/* The rows of FT.AGGREGATE and FT.CURSOR READ, and a shard's part of an aggregation. */
+#include "base/error_text.h"
+#include "base/number.h"
+#include "node/search/query.h"
+
+static void write_scalar(struct call *call, struct datum value)
+{
+    char digits[NUMBER_DOUBLE_MAX];
+    reply_bytes(call, value.kind == DATUM_NUMBER ? datum_print_number(value.number, digits)
+                                                 : value.bytes);
+}
+
+/* Returns how many elements it has written. */
+static size_t write_elements(struct call *call, struct datum list)
+{
+    size_t count = 0;
+    for (struct datum element; datum_next(&list, &element); count++) write_scalar(call, element);
+    return count;
+}
+
+/* Returns how many pairs it has written. */
+static size_t write_column(struct call *call, const struct pipeline_column *column,
+                           struct datum value)
+{
+    if (value.kind == DATUM_MISSING) return 0;
+    if (value.kind == DATUM_FIELDS) return write_elements(call, value) / 2;
+    reply_bytes(call, column->name);
+    if (value.kind == DATUM_LIST) {
+        struct output_mark mark = resp_begin(call->writer);
+        resp_end_array(call->writer, mark, write_elements(call, value));
+    } else if (value.kind == DATUM_NULL) {
+        reply_null(call);
+    } else {
+        write_scalar(call, value);
+    }
+    return 1;
+}
+
+static void write_row(struct call *call, const struct aggregate_pipeline *pipeline,
+                      const struct datum *values, bool is_flat)
+{
+    if (!is_flat) {
+        reply_map(call, 2);
+        reply_simple(call, "extra_attributes");
+    }
+    struct output_mark mark = resp_begin(call->writer);
+    size_t count = 0;
+    for (size_t i = 0; i < pipeline->column_count; i++)
+        count += write_column(call, &pipeline->columns[i], values[pipeline->columns[i].slot]);
+    if (is_flat) {
+        resp_end_array(call->writer, mark, 2 * count);
+        return;
+    }
+    resp_end_map(call->writer, mark, count);
+    reply_simple(call, "values");
+    reply_array(call, 0);
+}
+
+/* Each row repeats the names, so a reply may be far larger than the aggregation's memory. */
+bool reply_aggregated_rows(struct call *call, struct aggregation *aggregation, size_t first,
+                           size_t count, bool is_flat)
+{
+    struct output *output = call->writer->output;
+    struct output_mark start = output_mark(output);
+    size_t output_max = count <= SEARCH_ROWS_MAX ? output->size + reply_size_max(call) : 0;
+    reply_page_head(call, is_flat, aggregation_total(aggregation), count, 1);
+    for (size_t i = 0; i < count && output->size <= output_max; i++)
+        write_row(call, aggregation_pipeline(aggregation),
+                  aggregation_row_at(aggregation, first + i), is_flat);
+    reply_page_tail(call, is_flat, aggregation_total(aggregation));
+    if (output->size <= output_max) return true;
+    output_rewind(output, start);
+    reply_error(call, error_aggregation_reply_too_large);
+    return false;
+}
+
+/* The aggregation's bytes may be many, so they are copied only into the output. */
+void reply_aggregated_part(struct call *call, const struct aggregation *aggregation,
+                           const struct query_part *part)
+{
+    struct output *output = call->writer->output;
+    struct bytes items = aggregation_part(aggregation);
+    struct buffer head = { 0 };
+    part_write(part, &head);
+    if (items.size > reply_size_max(call)) {
+        reply_error(call, error_aggregation_reply_too_large);
+    } else {
+        char digits[NUMBER_TEXT_MAX];
+        output_append(output, BYTES("$"));
+        output_append(output,
+                      bytes_of(digits, number_print_unsigned(head.size + items.size, digits)));
+        output_append(output, BYTES("\r\n"));
+        output_append(output, buffer_bytes(&head));
+        output_append(output, items);
+        output_append(output, BYTES("\r\n"));
+    }
+    buffer_fini(&head);
+}

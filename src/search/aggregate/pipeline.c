@@ -1,0 +1,598 @@
+/* Reading the arguments of FT.AGGREGATE.
+ *
+ * Steps and the options of the query may come in any order, and the steps need the query's
+ * distances. So a first pass takes the options to the parser of FT.SEARCH, and a second reads the
+ * steps. */
+#include "search/aggregate/pipeline.h"
+
+#include "base/ensure.h"
+#include "base/memory.h"
+#include "search/arguments.h"
+
+#define DEFAULT_SORTED_COUNT 10
+#define DEFAULT_CURSOR_COUNT 1000
+#define ANY_COUNT            ((uint64_t)INT64_MAX)
+/* An upper bound on the memory of an operand or operator, and of a step, load or column. */
+#define OPERATION_SIZE 128
+#define ITEM_SIZE      256
+
+struct pipeline_reader {
+    struct arguments arguments;
+    struct aggregate_pipeline *pipeline;
+    const struct search_definition *definition;
+    struct search_request *request;
+    struct expression_scope scope;
+    size_t item_count;   /* of loads, columns and slots, which SEARCH_COLUMNS_MAX limits */
+    uint32_t slot_count; /* since the last GROUPBY */
+    size_t first_step;   /* after the last GROUPBY */
+    bool has_collected, has_grouped, has_all_fields;
+    /* Of the last SORTBY or LIMIT since the last GROUPBY: its place, or -1; whether it has no count
+     * of its own; and whether a FILTER has followed it. */
+    ptrdiff_t last_sort;
+    bool has_default_count, has_filtered;
+};
+
+/* Makes room for one more zeroed item. The capacity is the next power of two. */
+static void *grow(void *items, size_t count, size_t size)
+{
+    if ((count & (count - 1)) == 0) items = memory_realloc(items, MAX(2 * count, 1) * size);
+    memset((char *)items + count * size, 0, size);
+    return items;
+}
+
+static bool count_operations(struct pipeline_reader *reader, size_t count)
+{
+    reader->scope.operation_count += count;
+    return reader->scope.operation_count <= SEARCH_OPERATIONS_MAX ||
+           arguments_fail(&reader->arguments, "The steps exceed %d operands and operators",
+                          SEARCH_OPERATIONS_MAX);
+}
+
+static struct bytes without_at(struct bytes name)
+{
+    return bytes_starts_with(name, BYTES("@")) ? bytes_from(name, 1) : name;
+}
+
+/* ---- Columns and loads. A function that returns NULL has set the error ---- */
+
+static struct pipeline_column *find_column(const struct pipeline_reader *reader, struct bytes name)
+{
+    const struct aggregate_pipeline *pipeline = reader->pipeline;
+    for (size_t i = 0; i < pipeline->column_count; i++) {
+        struct pipeline_column *column = &pipeline->columns[i];
+        if (bytes_equal(column->name, name) && !column->has_all_fields) return column;
+    }
+    return NULL;
+}
+
+/* Gives the name a new slot. A name that has one already keeps its place in the reply. */
+static struct pipeline_column *set_column(struct pipeline_reader *reader, struct bytes name,
+                                          bool has_all_fields)
+{
+    struct aggregate_pipeline *pipeline = reader->pipeline;
+    if (++reader->item_count > SEARCH_COLUMNS_MAX) {
+        arguments_fail(&reader->arguments, "The steps load and compute more than %d values",
+                       SEARCH_COLUMNS_MAX);
+        return NULL;
+    }
+    struct pipeline_column *column = has_all_fields ? NULL : find_column(reader, name);
+    if (column == NULL) {
+        pipeline->columns = grow(pipeline->columns, pipeline->column_count, sizeof(*column));
+        column = &pipeline->columns[pipeline->column_count++];
+        column->name = row_arena_keep(&pipeline->arena, name);
+        column->has_all_fields = has_all_fields;
+    }
+    column->slot = reader->slot_count++;
+    column->load = -1;
+    pipeline->slot_count_max = MAX(pipeline->slot_count_max, reader->slot_count);
+    return column;
+}
+
+static struct pipeline_column *add_load(struct pipeline_reader *reader, struct bytes name,
+                                        struct pipeline_load load)
+{
+    struct aggregate_pipeline *pipeline = reader->pipeline;
+    struct pipeline_column *column = set_column(reader, name, load.kind == LOAD_ALL_FIELDS);
+    if (column == NULL) return NULL;
+    column->load = (ptrdiff_t)pipeline->load_count;
+    load.slot = column->slot;
+    load.identifier = row_arena_keep(&pipeline->arena, load.identifier);
+    if (load.kind == LOAD_PATH && load.index < 0 &&
+        json_path_init(&load.path, load.identifier, JSON_SYNTAX_CURRENT) != JSON_OK)
+        load.kind = LOAD_ABSENT;
+    pipeline->loads = grow(pipeline->loads, pipeline->load_count, sizeof(load));
+    pipeline->loads[pipeline->load_count++] = load;
+    return column;
+}
+
+/* Finds what RETURN would give for this identifier, except that a NUMERIC field is a number. */
+static struct pipeline_load resolve(const struct pipeline_reader *reader, struct bytes identifier)
+{
+    const struct search_definition *definition = reader->definition;
+    const struct search_request *request = reader->request;
+    for (size_t i = 0; i < request->distance_count; i++)
+        if (bytes_equal(request->distances[i]->distance_name, identifier))
+            return (struct pipeline_load){ .kind = LOAD_DISTANCE, .index = (ptrdiff_t)i };
+    struct pipeline_load load = { .kind = definition->is_json ? LOAD_PATH : LOAD_HASH_FIELD,
+                                  .index = search_definition_find_field(definition, identifier),
+                                  .identifier = identifier };
+    if (load.index >= 0) {
+        load.identifier = definition->fields[load.index].identifier;
+        if (definition->fields[load.index].type == FIELD_NUMERIC) load.kind = LOAD_NUMBER;
+    } else if (bytes_equal(identifier, BYTES("__key"))) {
+        load.kind = LOAD_KEY;
+    } else if (bytes_equal(identifier, BYTES("__score")) && request->has_scores) {
+        load.kind = LOAD_SCORE;
+    } else if (definition->is_json && json_path_is_legacy(identifier)) {
+        load.kind = LOAD_ABSENT;
+    }
+    return load;
+}
+
+/* A step may use a field that no LOAD has named. False: there is none of this name. */
+static bool resolve_unloaded(const struct pipeline_reader *reader, struct bytes name,
+                             struct pipeline_load *load)
+{
+    *load = resolve(reader, name);
+    if (reader->has_grouped) return false;
+    if (load->kind < LOAD_INDEXED) return load->kind != LOAD_ABSENT;
+    if (reader->has_all_fields && load->kind == LOAD_HASH_FIELD) return true;
+    if (load->index < 0) return false;
+    const struct search_field *field = &reader->definition->fields[load->index];
+    if (field->type == FIELD_VECTOR) return true;
+    load->kind = LOAD_INDEXED;
+    load->is_lowered =
+        (field->flags & (FIELD_SORTABLE | FIELD_UNF | FIELD_CASESENSITIVE)) == FIELD_SORTABLE;
+    return true;
+}
+
+static bool find_slot(void *context, struct bytes name, uint32_t *slot)
+{
+    struct pipeline_reader *reader = context;
+    const struct pipeline_column *column = find_column(reader, name);
+    struct pipeline_load unloaded;
+    if (column == NULL && !resolve_unloaded(reader, name, &unloaded))
+        return arguments_fail(&reader->arguments, "Property `%s` not loaded nor in %s",
+                              search_shown(name).text, reader->has_grouped ? "pipeline" : "schema");
+    if (column == NULL && (column = add_load(reader, name, unloaded)) == NULL) return false;
+    if (column->load >= 0) {
+        struct pipeline_load *load = &reader->pipeline->loads[column->load];
+        load->time = MAX(load->time, reader->has_collected ? LOAD_LATE : LOAD_EARLY);
+    }
+    *slot = column->slot;
+    return true;
+}
+
+static bool read_load(struct pipeline_reader *reader)
+{
+    struct arguments *arguments = &reader->arguments;
+    if (reader->has_grouped)
+        return arguments_fail(arguments, "LOAD cannot follow GROUPBY, whose rows have no keys");
+    if (arguments_accept(arguments, "*")) {
+        struct pipeline_load all = { .kind = LOAD_ALL_FIELDS, .index = -1 };
+        if (reader->has_all_fields) return true;
+        reader->has_all_fields = true;
+        if (reader->definition->is_json) all = resolve(reader, BYTES("$"));
+        return add_load(reader, BYTES("$"), all) != NULL;
+    }
+    const struct bytes *list;
+    size_t count;
+    if (!arguments_list(arguments, "LOAD", SEARCH_ARGUMENTS_MAX, &list, &count)) return false;
+    for (size_t i = 0; i < count; i++) {
+        struct bytes identifier = without_at(list[i]), name = identifier;
+        if (i + 1 < count && bytes_is_word(list[i + 1], "AS")) {
+            i += 2;
+            if (i == count)
+                return arguments_fail(arguments, "Bad arguments for LOAD: AS needs a name");
+            name = list[i];
+        }
+        if (add_load(reader, name, resolve(reader, identifier)) == NULL) return false;
+    }
+    return true;
+}
+
+/* ---- Steps ---- */
+
+static struct pipeline_step *add_step(struct pipeline_reader *reader, enum pipeline_step_kind kind)
+{
+    struct aggregate_pipeline *pipeline = reader->pipeline;
+    pipeline->steps = grow(pipeline->steps, pipeline->step_count, sizeof(*pipeline->steps));
+    struct pipeline_step *step = &pipeline->steps[pipeline->step_count++];
+    step->kind = kind;
+    step->end = ANY_COUNT;
+    return step;
+}
+
+/* A later step may still load a field, so the size of rows is known only when they are replaced. */
+static void end_rows(struct pipeline_reader *reader)
+{
+    struct aggregate_pipeline *pipeline = reader->pipeline;
+    for (; reader->first_step < pipeline->step_count; reader->first_step++)
+        pipeline->steps[reader->first_step].slot_count = reader->slot_count;
+    reader->slot_count = 0;
+}
+
+static struct pipeline_step *read_expression(struct pipeline_reader *reader, const char *keyword,
+                                             enum pipeline_step_kind kind, struct bytes *text)
+{
+    if (!arguments_text(&reader->arguments, keyword, text)) return NULL;
+    struct pipeline_step *step = add_step(reader, kind);
+    step->expression = expression_create(*text, &reader->scope);
+    return step->expression != NULL ? step : NULL;
+}
+
+static bool read_alias(struct arguments *arguments, struct bytes *name)
+{
+    return !arguments_accept(arguments, "AS") || arguments_text(arguments, "AS", name);
+}
+
+static bool read_apply(struct pipeline_reader *reader)
+{
+    struct bytes name;
+    struct pipeline_step *step = read_expression(reader, "APPLY", PIPE_APPLY, &name);
+    if (step == NULL || !read_alias(&reader->arguments, &name)) return false;
+    const struct pipeline_column *column = set_column(reader, name, false);
+    if (column != NULL) step->slot = column->slot;
+    return column != NULL;
+}
+
+static bool read_filter(struct pipeline_reader *reader)
+{
+    struct bytes text;
+    reader->has_filtered = true;
+    return read_expression(reader, "FILTER", PIPE_FILTER, &text) != NULL;
+}
+
+/* Reads the keys of a GROUPBY or SORTBY, and leaves `*list` at them. */
+static bool read_keys(struct pipeline_reader *reader, struct pipeline_step *step,
+                      const char *keyword, const struct bytes **list)
+{
+    struct arguments *arguments = &reader->arguments;
+    size_t count;
+    if (!arguments_list(arguments, keyword, SEARCH_COLUMNS_MAX, list, &count) ||
+        !count_operations(reader, count))
+        return false;
+    step->keys = row_arena_alloc(&reader->pipeline->arena, count * sizeof(*step->keys));
+    if (step->keys == NULL) return false;
+    for (size_t i = 0; i < count; i++) {
+        struct bytes name = (*list)[i];
+        if (!bytes_starts_with(name, BYTES("@")))
+            return arguments_fail(arguments, "Bad arguments for %s: `%s` does not begin with @",
+                                  keyword, search_shown(name).text);
+        struct pipeline_key *key = &step->keys[step->key_count++];
+        if (!find_slot(reader, without_at(name), &key->slot)) return false;
+        if (step->kind == PIPE_GROUP || i + 1 == count) continue;
+        key->is_descending = bytes_is_word((*list)[i + 1], "DESC");
+        i += key->is_descending || bytes_is_word((*list)[i + 1], "ASC");
+    }
+    return true;
+}
+
+static struct pipeline_step *add_sort(struct pipeline_reader *reader)
+{
+    reader->last_sort = (ptrdiff_t)reader->pipeline->step_count;
+    reader->has_default_count = reader->has_filtered = false;
+    return add_step(reader, PIPE_SORT);
+}
+
+/* A LIMIT just before it is the page of the SORTBY, since libraries send both in any order. */
+static bool read_sort(struct pipeline_reader *reader)
+{
+    struct aggregate_pipeline *pipeline = reader->pipeline;
+    struct pipeline_step *step = reader->last_sort < 0 ? NULL : &pipeline->steps[reader->last_sort];
+    bool has_page =
+        step != NULL && step->keys == NULL && (size_t)reader->last_sort + 1 == pipeline->step_count;
+    if (!has_page) step = add_sort(reader);
+    /* That LIMIT may have been the first step to collect rows. */
+    reader->has_collected = false;
+    for (const struct pipeline_step *before = pipeline->steps; before < step; before++)
+        reader->has_collected |= before->kind >= PIPE_GROUP;
+    const struct bytes *list;
+    uint64_t max = 0;
+    if (!read_keys(reader, step, "SORTBY", &list)) return false;
+    if (arguments_accept(&reader->arguments, "MAX") &&
+        !arguments_integer(&reader->arguments, "MAX", 0, ANY_COUNT, &max))
+        return false;
+    reader->has_collected = true;
+    reader->has_default_count = max == 0 && !has_page;
+    if (reader->has_default_count) step->end = DEFAULT_SORTED_COUNT;
+    if (max > 0) step->end = MIN(step->end, max);
+    return true;
+}
+
+/* A LIMIT narrows the SORTBY before it where it can, so that only the page's rows are kept. */
+static bool read_limit(struct pipeline_reader *reader)
+{
+    uint64_t offset, count;
+    if (!arguments_integer(&reader->arguments, "LIMIT", 0, ANY_COUNT, &offset) ||
+        !arguments_integer(&reader->arguments, "LIMIT", 0, ANY_COUNT, &count))
+        return false;
+    struct pipeline_step *step =
+        reader->last_sort < 0 ? NULL : &reader->pipeline->steps[reader->last_sort];
+    if (step != NULL && reader->has_default_count) step->end = ANY_COUNT;
+    if (step == NULL || reader->has_filtered) step = add_sort(reader);
+    step->offset = MIN(step->offset + offset, step->end);
+    step->end = MIN(step->offset + count, step->end);
+    reader->has_default_count = false;
+    reader->has_collected = true;
+    return true;
+}
+
+static bool read_reducer(struct pipeline_reader *reader, struct pipeline_step *step)
+{
+    step->reducers = grow(step->reducers, step->reducer_count, sizeof(*step->reducers));
+    struct reducer *reducer = &step->reducers[step->reducer_count++];
+    if (!count_operations(reader, 1) ||
+        !reducer_read(reducer, &reader->arguments, &reader->scope, &reader->pipeline->arena))
+        return false;
+    return read_alias(&reader->arguments, &reducer->name);
+}
+
+static bool add_group_column(struct pipeline_reader *reader, struct bytes name)
+{
+    if (find_column(reader, name) == NULL) return set_column(reader, name, false) != NULL;
+    return arguments_fail(&reader->arguments, "Property `%s` specified more than once",
+                          search_shown(name).text);
+}
+
+static bool read_group(struct pipeline_reader *reader)
+{
+    struct pipeline_step *step = add_step(reader, PIPE_GROUP);
+    const struct bytes *names;
+    if (!read_keys(reader, step, "GROUPBY", &names)) return false;
+    while (arguments_accept(&reader->arguments, "REDUCE"))
+        if (!read_reducer(reader, step)) return false;
+
+    end_rows(reader);
+    reader->has_collected = reader->has_grouped = true;
+    reader->last_sort = -1;
+    reader->pipeline->column_count = 0;
+    for (size_t i = 0; i < step->key_count; i++)
+        if (!add_group_column(reader, without_at(names[i]))) return false;
+    for (size_t i = 0; i < step->reducer_count; i++) {
+        if (!add_group_column(reader, step->reducers[i].name)) return false;
+        step->reducers[i].name = BYTES_EMPTY; /* it may be borrowed from the arguments */
+    }
+    return true;
+}
+
+/* ---- Options ---- */
+
+static bool read_cursor(struct pipeline_reader *reader)
+{
+    struct aggregate_pipeline *pipeline = reader->pipeline;
+    struct arguments *arguments = &reader->arguments;
+    uint64_t count = 0, idle_ms = 0;
+    for (;;) {
+        if (arguments_accept(arguments, "COUNT")) {
+            if (!arguments_integer(arguments, "COUNT", 0, SEARCH_ROWS_MAX, &count)) return false;
+        } else if (arguments_accept(arguments, "MAXIDLE")) {
+            if (!arguments_integer(arguments, "MAXIDLE", 0, ANY_COUNT, &idle_ms)) return false;
+        } else {
+            break;
+        }
+    }
+    pipeline->has_cursor = true;
+    pipeline->cursor_count = count > 0 ? count : DEFAULT_CURSOR_COUNT;
+    pipeline->cursor_idle_ms = MIN(idle_ms > 0 ? idle_ms : ANY_COUNT, SEARCH_CURSOR_IDLE_MS_MAX);
+    return true;
+}
+
+/* The first pass has given it to the request. */
+static bool read_scores(struct pipeline_reader *reader)
+{
+    return reader->request->has_scores;
+}
+
+static const struct pipeline_word {
+    const char *keyword;
+    size_t value_count;
+    bool has_list;      /* a count follows its values, and then so many more */
+    bool is_of_request; /* the parser of FT.SEARCH reads it */
+    /* NULL also for a word that only follows another one. */
+    bool (*read)(struct pipeline_reader *reader);
+} words[] = {
+    { "LOAD", .has_list = true, .read = read_load },
+    { "GROUPBY", .has_list = true, .read = read_group },
+    { "REDUCE", .value_count = 1, .has_list = true },
+    { "AS", .value_count = 1 },
+    { "APPLY", .value_count = 1, .read = read_apply },
+    { "FILTER", .value_count = 1, .read = read_filter },
+    { "SORTBY", .has_list = true, .read = read_sort },
+    { "MAX", .value_count = 1 },
+    { "LIMIT", .value_count = 2, .read = read_limit },
+    { "WITHCURSOR", .read = read_cursor },
+    { "COUNT", .value_count = 1 },
+    { "MAXIDLE", .value_count = 1 },
+    { "ADDSCORES", .read = read_scores },
+    { "PARAMS", .has_list = true, .is_of_request = true },
+    { "INKEYS", .has_list = true, .is_of_request = true },
+    { "INFIELDS", .has_list = true, .is_of_request = true },
+    { "DIALECT", .value_count = 1, .is_of_request = true },
+    { "TIMEOUT", .value_count = 1, .is_of_request = true },
+    { "SCORER", .value_count = 1, .is_of_request = true },
+    { "SLOP", .value_count = 1, .is_of_request = true },
+    { "LANGUAGE", .value_count = 1, .is_of_request = true },
+    { "INORDER", .is_of_request = true },
+    { "VERBATIM", .is_of_request = true },
+    { "WITHCOUNT", .is_of_request = true },
+    { "WITHOUTCOUNT", .is_of_request = true },
+    { "ALLSHARDS", .is_of_request = true },
+    { "SOMESHARDS", .is_of_request = true },
+    { "CONSISTENT", .is_of_request = true },
+    { "INCONSISTENT", .is_of_request = true },
+};
+
+/* Reads a keyword, and skips its values. NULL: the error is set. */
+static const struct pipeline_word *skip_word(struct arguments *arguments)
+{
+    const struct pipeline_word *word = words;
+    while (word < words + COUNT_OF(words) && !arguments_accept(arguments, word->keyword)) word++;
+    if (word == words + COUNT_OF(words)) {
+        arguments_fail_unknown(arguments);
+        return NULL;
+    }
+    struct bytes value;
+    for (size_t i = 0; i < word->value_count; i++)
+        if (!arguments_text(arguments, word->keyword, &value)) return NULL;
+    if (!word->has_list || (word->read == read_load && arguments_accept(arguments, "*")))
+        return word;
+    const struct bytes *list;
+    size_t count;
+    return arguments_list(arguments, word->keyword, SEARCH_ARGUMENTS_MAX, &list, &count) ? word
+                                                                                         : NULL;
+}
+
+/* Returns arguments for FT.SEARCH, which the caller frees, and the bytes of the steps. An option
+ * without effect stands in for each word of those, so that errors name the right places. */
+static struct bytes *select_options(struct arguments arguments, size_t *steps_size)
+{
+    if (arguments.count > SEARCH_ARGUMENTS_MAX) {
+        search_fail(arguments.error, "Query exceeds %d arguments", SEARCH_ARGUMENTS_MAX);
+        return NULL;
+    }
+    struct bytes *options = memory_alloc(arguments.count * sizeof(*options));
+    memcpy(options, arguments.argv, arguments.count * sizeof(*options));
+    for (size_t at = arguments.at; at < arguments.count; at = arguments.at) {
+        const struct pipeline_word *word = skip_word(&arguments);
+        if (word == NULL) {
+            memory_free(options);
+            return NULL;
+        }
+        for (; at < arguments.at && !word->is_of_request; at++) {
+            *steps_size += options[at].size;
+            options[at] = word->read == read_scores ? BYTES("WITHSCORES") : BYTES("WITHCOUNT");
+        }
+    }
+    return options;
+}
+
+/* ---- The whole pipeline ---- */
+
+/* Rows begin with their distances and their score. Across shards, only the merge shows which rows
+ * are the k nearest, so that is a step. */
+static bool begin_rows(struct pipeline_reader *reader)
+{
+    struct search_request *request = reader->request;
+    for (size_t i = 0; i < request->distance_count; i++) {
+        struct bytes name = request->distances[i]->distance_name;
+        if (add_load(reader, name, resolve(reader, name)) == NULL) return false;
+    }
+    struct pipeline_load score = { .kind = LOAD_SCORE, .index = -1 };
+    if (request->has_scores && add_load(reader, BYTES("__score"), score) == NULL) return false;
+    request->limit = request->has_knn ? request->k : 0;
+    if (!request->has_knn) return true;
+
+    struct pipeline_step *step = add_step(reader, PIPE_SORT);
+    step->keys = row_arena_alloc(&reader->pipeline->arena, sizeof(*step->keys));
+    step->key_count = 1;
+    step->end = request->k;
+    reader->pipeline->loads[0].time = LOAD_EARLY;
+    reader->has_collected = true;
+    return true;
+}
+
+static void end_steps(struct pipeline_reader *reader)
+{
+    struct aggregate_pipeline *pipeline = reader->pipeline;
+    ptrdiff_t counting = reader->last_sort;
+    if (counting < 0 || (size_t)counting + 1 < pipeline->step_count) add_sort(reader);
+    pipeline->steps[counting < 0 ? reader->last_sort : counting].gives_total = true;
+    end_rows(reader);
+    for (size_t i = 0; i < pipeline->column_count; i++) {
+        if (pipeline->columns[i].load < 0) continue;
+        struct pipeline_load *load = &pipeline->loads[pipeline->columns[i].load];
+        load->time = MAX(load->time, LOAD_LATE);
+    }
+}
+
+static bool read_steps(struct pipeline_reader *reader, size_t size)
+{
+    struct arguments *arguments = &reader->arguments;
+    if (size > SEARCH_QUERY_SIZE_MAX)
+        return search_fail(arguments->error, "The steps exceed %zu bytes",
+                           (size_t)SEARCH_QUERY_SIZE_MAX);
+    if (!begin_rows(reader)) return false;
+    for (size_t step_count = 0; arguments_left(arguments) > 0;) {
+        size_t at = arguments->at;
+        const struct pipeline_word *word = skip_word(arguments);
+        if (word == NULL) return false;
+        if (word->is_of_request) continue;
+        arguments->at = at;
+        if (word->read == NULL) return arguments_fail_unknown(arguments);
+        arguments->at++;
+        if (++step_count > SEARCH_STEPS_MAX)
+            return arguments_fail(arguments, "There are more than %d steps", SEARCH_STEPS_MAX);
+        if (!word->read(reader)) return false;
+    }
+    end_steps(reader);
+    struct aggregate_pipeline *pipeline = reader->pipeline;
+    /* Parsed paths take up to 32 bytes for each of theirs. */
+    size_t bytes = (reader->definition->is_json ? 32 * size : size) +
+                   reader->scope.operation_count * OPERATION_SIZE +
+                   (reader->item_count + pipeline->step_count) * ITEM_SIZE;
+    return workspace_take(pipeline->arena.space, bytes);
+}
+
+static struct arguments arguments_of(const struct bytes *argv, size_t argc,
+                                     struct search_error *error)
+{
+    ensure(argc > 0);
+    return (struct arguments){
+        .argv = argv, .count = argc, .at = 1, .first_number = 2, .error = error
+    };
+}
+
+struct search_request *aggregate_pipeline_init(struct aggregate_pipeline *pipeline,
+                                               struct workspace *space,
+                                               const struct search_definition *definition,
+                                               const struct bytes *argv, size_t argc,
+                                               unsigned default_dialect)
+{
+    *pipeline = (struct aggregate_pipeline){ .arena.space = space };
+    struct search_error error = { "" };
+    struct pipeline_reader reader = {
+        .arguments = arguments_of(argv, argc, &error),
+        .pipeline = pipeline,
+        .definition = definition,
+        .scope = { .find_slot = find_slot, .context = &reader, .error = &error },
+        .last_sort = -1,
+    };
+    size_t size = 0;
+    struct bytes *options = select_options(reader.arguments, &size);
+    if (options != NULL)
+        reader.request =
+            search_request_create(definition, options, argc, default_dialect == 1, &error);
+    memory_free(options);
+    if (reader.request == NULL || !read_steps(&reader, size)) {
+        workspace_fail(space, "%s", error.text);
+        search_request_destroy(reader.request);
+        return NULL;
+    }
+    unsigned dialect = reader.request->dialect;
+    pipeline->has_all_matches = (dialect != 0 ? dialect : default_dialect) >= 3;
+    return reader.request;
+}
+
+void aggregate_pipeline_fini(struct aggregate_pipeline *pipeline)
+{
+    for (size_t i = 0; i < pipeline->load_count; i++) json_path_fini(&pipeline->loads[i].path);
+    for (size_t i = 0; i < pipeline->step_count; i++) {
+        expression_destroy(pipeline->steps[i].expression);
+        memory_free(pipeline->steps[i].reducers);
+    }
+    memory_free(pipeline->loads);
+    memory_free(pipeline->steps);
+    memory_free(pipeline->columns);
+    row_arena_fini(&pipeline->arena);
+}
+
+void aggregate_pipeline_peek(const struct bytes *argv, size_t argc, time_ms *timeout_ms,
+                             bool *takes_some_shards)
+{
+    struct search_error ignored;
+    size_t size = 0;
+    struct bytes *options = select_options(arguments_of(argv, argc, &ignored), &size);
+    if (options != NULL) search_request_peek(options, argc, timeout_ms, takes_some_shards);
+    memory_free(options);
+}

@@ -1,0 +1,97 @@
+/* A parsed FT.AGGREGATE: what it loads from each document, and its steps.
+ *
+ * Names are resolved to *slots*, which are places in a row. A GROUPBY makes new rows, whose slots
+ * count from 0 again. No step overwrites a slot, so all loads can come before all steps. */
+#ifndef EIR_SEARCH_AGGREGATE_PIPELINE_H
+#define EIR_SEARCH_AGGREGATE_PIPELINE_H
+
+#include "search/aggregate/expression.h"
+#include "search/aggregate/reducers.h"
+#include "search/query/request.h"
+#include "types/json/path.h"
+
+enum load_kind {
+    LOAD_ABSENT, /* such as a malformed path */
+    LOAD_KEY,
+    LOAD_SCORE,
+    LOAD_DISTANCE,
+    LOAD_NUMBER,
+    /* The index does not have the following ones, so they are read from the key. */
+    LOAD_INDEXED, /* a field's values, as the index reads them */
+    LOAD_HASH_FIELD,
+    LOAD_PATH,
+    LOAD_ALL_FIELDS,
+};
+
+/* A value that only the result or a later step needs is not read for a row that is cut anyway. */
+enum load_time { LOAD_NEVER, LOAD_LATE, LOAD_EARLY };
+
+struct pipeline_load {
+    enum load_kind kind;
+    enum load_time time;
+    uint32_t slot;
+    ptrdiff_t index;         /* of the index's field, or into the request's `distances`; or -1 */
+    bool is_lowered;         /* LOAD_INDEXED */
+    struct bytes identifier; /* LOAD_HASH_FIELD */
+    struct json_path path;   /* LOAD_PATH without a field */
+};
+
+/* The last two kinds *collect*: they see all their rows before they pass any on. */
+enum pipeline_step_kind { PIPE_APPLY, PIPE_FILTER, PIPE_GROUP, PIPE_SORT };
+
+struct pipeline_key {
+    uint32_t slot;
+    bool is_descending;
+};
+
+struct pipeline_step {
+    enum pipeline_step_kind kind;
+    uint32_t slot_count;           /* of the rows that it gets */
+    struct expression *expression; /* owned */
+    uint32_t slot;                 /* that PIPE_APPLY sets */
+    struct pipeline_key *keys;
+    size_t key_count;
+    struct reducer *reducers; /* owned */
+    size_t reducer_count;
+    /* PIPE_SORT passes on the rows from `offset` up to `end`. LIMIT alone is one without keys. */
+    uint64_t offset, end;
+    bool gives_total; /* the reply's total counts the rows that this step gets */
+};
+
+struct pipeline_column {
+    struct bytes name;
+    uint32_t slot;
+    ptrdiff_t load; /* that sets the slot, or -1 */
+    bool has_all_fields;
+};
+
+/* The arrays are owned, and all else lies in the arena. */
+struct aggregate_pipeline {
+    struct row_arena arena;
+    struct pipeline_load *loads;
+    size_t load_count;
+    struct pipeline_step *steps; /* the last one is a PIPE_SORT */
+    size_t step_count;
+    struct pipeline_column *columns; /* of the result */
+    size_t column_count;
+    uint32_t slot_count_max;
+    bool has_all_matches; /* of a JSON path, as an array: from dialect 3 on */
+
+    bool has_cursor;
+    uint64_t cursor_count, cursor_idle_ms;
+};
+
+/* Reads the arguments of FT.AGGREGATE, from the query on. Returns the request for its documents,
+ * which the caller owns. NULL: the workspace has failed. Either way, the pipeline needs its fini.
+ */
+struct search_request *aggregate_pipeline_init(struct aggregate_pipeline *pipeline,
+                                               struct workspace *space,
+                                               const struct search_definition *definition,
+                                               const struct bytes *argv, size_t argc,
+                                               unsigned default_dialect);
+void aggregate_pipeline_fini(struct aggregate_pipeline *pipeline);
+/* Is to FT.AGGREGATE what search_request_peek is to FT.SEARCH. */
+void aggregate_pipeline_peek(const struct bytes *argv, size_t argc, time_ms *timeout_ms,
+                             bool *takes_some_shards);
+
+#endif

@@ -1,0 +1,340 @@
+/* Finding the documents of an aggregation, and loading their values. */
+#include "search/aggregate/source.h"
+
+#include "base/ensure.h"
+#include "base/memory.h"
+#include "search/index/matches.h"
+#include "types/hash.h"
+#include "types/json/select.h"
+#include <math.h>
+
+#define KEY_WORK     30  /* finding a key misses the cache about three times */
+#define CHANGED_WORK 300 /* of making and freeing an index of one document */
+/* A unit of json_select takes as long as this many units of search. */
+#define WORK_PER_JSON_WORK 3
+
+struct row_source {
+    struct source_options options;
+    const struct aggregate_pipeline *pipeline; /* borrowed */
+    struct workspace *space;                   /* borrowed */
+    bool reads_keys;
+    uint64_t match_count;
+    uint64_t last_id; /* of the index when the source began */
+    struct search_document document;
+    struct json_selection selection;
+    struct buffer text;
+    struct search_matches matches; /* not with KNN */
+};
+
+/* One document while its row is loaded. */
+struct source_row {
+    const struct search_doc *doc;
+    double score;
+    /* Its distances are measured by the first of these, or else stand in the second. */
+    struct search_matches *matches;
+    const double *distances;
+    const struct entry *entry; /* once it has been looked up */
+};
+
+struct row_source *row_source_create(const struct source_options *options)
+{
+    ensure(options->request->has_knn == (options->nearest != NULL));
+    struct row_source *source = memory_alloc_zero(sizeof(*source));
+    source->options = *options;
+    source->pipeline = aggregation_pipeline(options->aggregation);
+    source->space = aggregation_workspace(options->aggregation);
+    source->last_id = options->index->docs.last_id;
+    for (size_t i = 0; i < source->pipeline->load_count; i++) {
+        const struct pipeline_load *load = &source->pipeline->loads[i];
+        source->reads_keys |= load->kind >= LOAD_INDEXED && load->time != LOAD_NEVER;
+    }
+    if (options->nearest == NULL)
+        matches_init(&source->matches, options->index, options->request, &options->scope);
+    return source;
+}
+
+void row_source_destroy(struct row_source *source)
+{
+    if (source == NULL) return;
+    if (source->options.nearest == NULL) matches_fini(&source->matches);
+    search_document_fini(&source->document);
+    json_selection_fini(&source->selection);
+    buffer_fini(&source->text);
+    memory_free(source);
+}
+
+uint64_t row_source_match_count(const struct row_source *source)
+{
+    return source->match_count;
+}
+
+/* ---- Values ---- */
+
+/* NULL: the key is gone, or has another type. */
+static const struct entry *find_entry(struct row_source *source, struct bytes name)
+{
+    const struct search_scope *scope = &source->options.scope;
+    struct key key = keyspace_key(scope->keyspace, scope->db, name);
+    struct access access = { .wall_ms = scope->wall_ms, .keeps_clock = true };
+    const struct entry *entry = keyspace_peek(scope->keyspace, &access, &key);
+    source->space->row_work += KEY_WORK + (int64_t)name.size / 16;
+    enum value_type type = source->options.index->definition->is_json ? VALUE_JSON : VALUE_HASH;
+    return entry != NULL && entry_type(entry) == type ? entry : NULL;
+}
+
+static struct datum keep_list(struct workspace *space, enum datum_kind kind)
+{
+    return (struct datum){ .kind = kind,
+                           .bytes = workspace_keep(space, buffer_bytes(&space->unfinished)) };
+}
+
+/* A JSON field with several values gives a list. */
+static struct datum load_indexed(struct row_source *source, const struct pipeline_load *load,
+                                 const struct entry *entry)
+{
+    struct search_document *document = &source->document;
+    struct workspace *space = source->space;
+    search_document_read_field(document, source->options.index->definition, entry,
+                               (uint32_t)load->index, source->options.scope.wall_ms);
+    space->row_work += document->work;
+    for (size_t i = 0; i < document->value_count; i++) {
+        struct bytes text = document->values[i].text;
+        if (!workspace_spend(space, text.size)) break;
+        if (load->is_lowered) {
+            buffer_clear(&source->text);
+            words_append_lower(text, &source->text);
+            text = buffer_bytes(&source->text);
+        }
+        if (document->value_count == 1) return datum_text(workspace_keep(space, text));
+        datum_write(space, datum_text(text), &space->unfinished);
+    }
+    return document->value_count == 0 ? (struct datum){ 0 } : keep_list(space, DATUM_LIST);
+}
+
+static struct datum load_hash_field(struct row_source *source, const struct pipeline_load *load,
+                                    const struct hash *hash)
+{
+    struct hash_item item;
+    source->space->row_work += 4;
+    if (!hash_find(hash, load->identifier, source->options.scope.wall_ms, &item))
+        return (struct datum){ 0 };
+    /* A small hash keeps an integer as a number, whose text exists only in `item`. */
+    bool is_short = item.value.size <= sizeof(item.value_scratch);
+    return datum_text(is_short ? workspace_keep(source->space, item.value) : item.value);
+}
+
+static bool is_column(const struct aggregate_pipeline *pipeline, struct bytes name)
+{
+    for (size_t i = 0; i < pipeline->column_count; i++)
+        if (bytes_equal(pipeline->columns[i].name, name) && !pipeline->columns[i].has_all_fields)
+            return true;
+    return false;
+}
+
+/* A name may stand only once in a map, so a column hides the hash's field of the same name. */
+static struct datum load_all_fields(struct row_source *source, const struct hash *hash)
+{
+    struct workspace *space = source->space;
+    struct hash_walk walk = { 0 };
+    struct hash_item item;
+    while (hash_walk_next(hash, &walk, source->options.scope.wall_ms, &item) &&
+           workspace_spend(space, item.value.size + source->pipeline->column_count * 8)) {
+        if (is_column(source->pipeline, item.field)) continue;
+        datum_write(space, datum_text(item.field), &space->unfinished);
+        datum_write(space, datum_text(item.value), &space->unfinished);
+    }
+    return keep_list(space, DATUM_FIELDS);
+}
+
+/* The text is that of RETURN. */
+static struct datum print_matches(struct row_source *source, const struct json_values *matches)
+{
+    const struct json_value *first = matches->items;
+    enum json_type type = json_value_type(first);
+    struct buffer *text = &source->text;
+    buffer_clear(text);
+    if (source->pipeline->has_all_matches) {
+        for (size_t i = 0; i < matches->count; i++) {
+            buffer_append_byte(text, i == 0 ? '[' : ',');
+            json_value_print(&matches->items[i], text);
+        }
+        buffer_append_byte(text, ']');
+    } else if (type == JSON_NULL) {
+        return (struct datum){ .kind = DATUM_NULL };
+    } else if (type == JSON_BOOLEAN) {
+        return datum_number(first->text[0] == 't');
+    } else if (type == JSON_NUMBER) {
+        return datum_number(json_numeric_of(json_value_text(first)).real);
+    } else if (type == JSON_STRING) {
+        json_string_decode(json_value_text(first), text);
+    } else {
+        json_value_print(first, text);
+    }
+    return datum_text(workspace_keep(source->space, buffer_bytes(text)));
+}
+
+static struct datum load_path(struct row_source *source, const struct pipeline_load *load,
+                              const struct json_document *json)
+{
+    const struct search_field *fields = source->options.index->definition->fields;
+    struct json_selection *selection = &source->selection;
+    struct workspace *space = source->space;
+    selection->matches.count = 0;
+    selection->size = 0;
+    int64_t work_max = MAX(SEARCH_ROW_WORK_MAX - space->row_work, 0) / WORK_PER_JSON_WORK;
+    enum json_fault fault =
+        json_select(json, load->index < 0 ? &load->path : fields[load->index].path, JSON_TO_READ,
+                    work_max, selection);
+    space->row_work += WORK_PER_JSON_WORK * selection->work;
+    if (fault != JSON_OK) workspace_fail(space, "The JSON paths of LOAD take too much work");
+    if (selection->matches.count == 0) return (struct datum){ 0 };
+    /* The text is printed before it is kept, so there must be room for it first. */
+    size_t size =
+        source->pipeline->has_all_matches ? selection->size : selection->matches.items[0].size;
+    if (!workspace_spend(space, size) || !workspace_take(space, size)) return (struct datum){ 0 };
+    workspace_give(space, size);
+    return print_matches(source, &selection->matches);
+}
+
+static struct datum number_or_missing(double number)
+{
+    return isnan(number) ? (struct datum){ 0 } : datum_number(number);
+}
+
+static struct datum load_distance(struct row_source *source, const struct source_row *row,
+                                  size_t index)
+{
+    if (row->matches == NULL) return number_or_missing(row->distances[index]);
+    int64_t work = 0;
+    double distance = matches_distance(row->matches, row->doc, index, &work);
+    source->space->row_work -= work;
+    return number_or_missing(distance);
+}
+
+static struct datum load_value(struct row_source *source, const struct pipeline_load *load,
+                               struct source_row *row)
+{
+    if (load->kind >= LOAD_INDEXED && row->entry == NULL &&
+        (row->entry = find_entry(source, doc_key(row->doc))) == NULL)
+        return (struct datum){ 0 };
+    source->space->unfinished.size = 0;
+    switch (load->kind) {
+    case LOAD_ABSENT: return (struct datum){ 0 };
+    case LOAD_KEY: return datum_text(doc_key(row->doc));
+    case LOAD_SCORE: return datum_number(row->score);
+    case LOAD_DISTANCE: return load_distance(source, row, (size_t)load->index);
+    case LOAD_NUMBER: return number_or_missing(doc_first_number(row->doc, (uint32_t)load->index));
+    case LOAD_INDEXED: return load_indexed(source, load, row->entry);
+    case LOAD_HASH_FIELD: return load_hash_field(source, load, entry_value(row->entry));
+    case LOAD_PATH: return load_path(source, load, entry_value(row->entry));
+    case LOAD_ALL_FIELDS: return load_all_fields(source, entry_value(row->entry));
+    }
+    ensure_unreachable();
+}
+
+static void load_values(struct row_source *source, struct source_row *row, enum load_time time,
+                        struct datum *values)
+{
+    for (size_t i = 0; i < source->pipeline->load_count && !source->space->has_failed; i++) {
+        const struct pipeline_load *load = &source->pipeline->loads[i];
+        if (load->time == time) values[load->slot] = load_value(source, load, row);
+    }
+}
+
+/* ---- Rows ---- */
+
+static void add_row(struct row_source *source, struct source_row *row)
+{
+    struct aggregation *aggregation = source->options.aggregation;
+    struct datum *values = aggregation_begin_row(aggregation);
+    load_values(source, row, LOAD_EARLY, values);
+    if (!aggregation_add_row(aggregation, doc_key(row->doc), row->doc->slot)) return;
+    load_values(source, row, LOAD_LATE, values);
+    aggregation_keep_row(aggregation, doc_key(row->doc));
+}
+
+/* The query runs again on an index of only this key, as it does for the rows of FT.SEARCH.
+ * Otherwise a query for one tenant's documents could load those that another has just got. */
+static void add_changed_row(struct row_source *source, struct bytes key, double score)
+{
+    const struct source_options *options = &source->options;
+    const struct search_definition *definition = options->index->definition;
+    const struct entry *entry = find_entry(source, key);
+    struct search_error error;
+    if (entry == NULL) return;
+    enum document_result result =
+        search_document_read(&source->document, definition, entry, options->scope.wall_ms, &error);
+    int64_t work = SEARCH_ANY_WORK - source->document.work;
+    if (result == DOCUMENT_READ) {
+        struct search_index *copy = search_index_create(definition, &source->space->hash_key);
+        uint32_t slot = keyspace_key(options->scope.keyspace, options->scope.db, key).slot;
+        search_index_put(copy, key, slot, &source->document, &work);
+        struct search_matches matches;
+        struct search_match match;
+        matches_init(&matches, copy, options->request, &options->scope);
+        matches.plan.has_keys = false;
+        enum match_result found = matches_next(&matches, &match, &work, &error);
+        if (found == MATCH_FAILED) workspace_fail(source->space, "%s", error.text);
+        if (found == MATCH_FOUND)
+            add_row(source, &(struct source_row){ match.doc, score, &matches, .entry = entry });
+        matches_fini(&matches);
+        search_index_destroy(copy);
+    }
+    source->space->row_work += CHANGED_WORK + (SEARCH_ANY_WORK - work);
+}
+
+/* Whether the key may have other values than its document, which may be NULL. */
+static bool has_changed(struct row_source *source, const struct search_doc *doc)
+{
+    const struct source_options *options = &source->options;
+    if (doc == NULL || doc->id > source->last_id || !doc_table_is_live(&options->index->docs, doc))
+        return true;
+    if (options->stale->queued_count == 0) return false;
+    struct key key = keyspace_key(options->scope.keyspace, options->scope.db, doc_key(doc));
+    const struct stale_key *stale = stale_find(options->stale, &key);
+    source->space->row_work += KEY_WORK / 3;
+    return stale != NULL && stale_key_is_due(stale, options->scope.wall_ms);
+}
+
+/* Each of these two returns true at the end. */
+static bool add_next_nearest(struct row_source *source)
+{
+    const struct doc_table *docs = &source->options.index->docs;
+    if (source->match_count == search_scan_row_count(source->options.nearest)) return true;
+    struct search_row row = search_scan_row_at(source->options.nearest, source->match_count++);
+    const struct search_doc *doc = doc_table_find(docs, doc_table_hash(docs, row.key), row.key);
+    source->space->row_work += KEY_WORK;
+    if (has_changed(source, doc))
+        add_changed_row(source, row.key, row.score);
+    else
+        add_row(source, &(struct source_row){ doc, row.score, .distances = row.distances });
+    return false;
+}
+
+static bool add_next_match(struct row_source *source, int64_t *work)
+{
+    struct search_match match;
+    struct search_error error;
+    enum match_result result = matches_next(&source->matches, &match, work, &error);
+    if (result == MATCH_FAILED) workspace_fail(source->space, "%s", error.text);
+    if (result != MATCH_FOUND) return result == MATCH_END;
+    source->match_count++;
+    if (source->reads_keys && has_changed(source, match.doc))
+        add_changed_row(source, doc_key(match.doc), match.score);
+    else
+        add_row(source,
+                &(struct source_row){ match.doc, match.score, .matches = &source->matches });
+    return false;
+}
+
+enum scan_state row_source_step(struct row_source *source, int64_t *work,
+                                struct search_error *error)
+{
+    bool is_done;
+    do {
+        is_done = source->options.nearest != NULL ? add_next_nearest(source)
+                                                  : add_next_match(source, work);
+        workspace_end_row(source->space, work);
+    } while (!is_done && *work > 0 && !source->space->has_failed);
+    return aggregation_end_slice(source->options.aggregation, is_done, error);
+}
