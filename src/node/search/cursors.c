@@ -135,9 +135,9 @@ static bool reply_next(struct call *call, struct search_cursor *cursor, bool is_
     struct aggregation *aggregation = cursor->aggregation;
     size_t left = aggregation_row_count(aggregation) - cursor->row_at;
     size_t count = MIN(left, cursor->count);
-    struct output_mark start = output_mark(call->writer->output);
+    struct output_mark start = resp_begin(call->writer);
     if (!reply_aggregated_rows(call, aggregation, cursor->row_at, count, is_flat)) return false;
-    output_insert(call->writer->output, start, BYTES("*2\r\n"));
+    resp_end_array(call->writer, start, 2);
     reply_integer(call, count < left ? (int64_t)cursor->id : 0);
     cursor->row_at += count;
     cursor->expiry_ms = call->now_ms + (time_ms)aggregation_pipeline(aggregation)->cursor_idle_ms;

@@ -52,8 +52,12 @@ static void add_profile(struct query_profile *sum, const struct query_profile *p
 void reply_profile(struct call *call, struct output_mark start, const struct query_profile *own,
                    struct shard_profiles shards, bool is_flat)
 {
-    output_insert(call->writer->output, start,
-                  is_flat ? BYTES("*2\r\n") : BYTES("%2\r\n+Results\r\n"));
+    /* A script's reply is no RESP, and can take only a bulk string before what it has. */
+    if (!is_flat && call->writer->is_taped)
+        resp_insert_bulk(call->writer, start, BYTES("Results"));
+    else if (!is_flat)
+        output_insert(call->writer->output, start, BYTES("+Results\r\n"));
+    (is_flat ? resp_end_array : resp_end_map)(call->writer, start, 2);
     if (!is_flat) reply_simple(call, "Profile");
     struct query_profile sum = *own;
     for (size_t i = 0; i < shards.count; i++) add_profile(&sum, &shards.items[i].profile);

@@ -1,0 +1,175 @@
+"""Tests FT.AGGREGATE and its cursors on one server."""
+import json
+
+import aggregations
+import eirtest
+
+TOO_MUCH = "needs more memory than is left"
+
+
+class Aggregations(eirtest.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.server = self.start_server()
+        self.client = self.server.client()
+        self.found = aggregations.documents("k:", 150)
+        self.client.call("FT.CREATE", "i", "PREFIX", 1, "k:", *aggregations.SCHEMA)
+        self.client.pipeline(aggregations.writes(self.found))
+
+    def ask(self, text, client=None):
+        return (client or self.client).ask(*text.split())
+
+    def test_random_steps_give_the_result_of_the_model(self):
+        aggregations.check(self, self.client, self.found, range(300))
+
+    @eirtest.long
+    def test_many_more_do_so_after_deletions_and_odd_tags(self):
+        for key in list(self.found)[::3]:
+            del self.found[key]
+            self.client.call("DEL", key)
+        aggregations.check(self, self.client, self.found, range(300, 2000))
+        for index, tag in enumerate(["E", "", " e", "e,f"]):
+            self.found["k:odd%d" % index] = {"g": tag, "c": tag}
+            self.client.pipeline(aggregations.writes(self.found))
+            aggregations.check(self, self.client, self.found, range(500))
+
+    def test_counts_by_a_tag_show_its_values_as_they_are_written(self):
+        for options, value, wanted in (
+                ("", "a", b"a"), ("", "A", b"A"), ("SORTABLE", "A", b"a"), ("", "", b""),
+                ("", "a,b", b"a,b"), ("", "a,", b"a,"), ("", "a ", b"a "), ("NOINDEX", "a", b"a"),
+                ("CASESENSITIVE SORTABLE", "A", b"A")):
+            self.client.pipeline([("FLUSHALL",), ("FT.CREATE j SCHEMA g TAG " + options).split(),
+                                  ("HSET", "none", "x", 1), ("HSET", "gone", "g", "gone"),
+                                  *(("HSET", key, "g", value) for key in range(200)),
+                                  ("FT.INFO", "j"), ("DEL", "gone")])
+            self.assertEqual(self.ask("FT.AGGREGATE j * GROUPBY 1 @g REDUCE COUNT 0 AS n"),
+                             [2, [b"g", wanted, b"n", b"200"], [b"g", None, b"n", b"1"]])
+            self.assertEqual(self.ask("FT.AGGREGATE j * LOAD 1 g GROUPBY 1 @g")[1],
+                             [b"g", value.encode()])
+
+    def test_sortby_keeps_ten_rows_unless_a_limit_belongs_to_it(self):
+        for steps, count in (("SORTBY 1 @n", 10), ("SORTBY 1 @n APPLY 1 AS a LIMIT 0 20", 20),
+                             ("SORTBY 1 @n FILTER @n>3 LIMIT 0 20", 20),
+                             ("SORTBY 1 @n MAX 5 LIMIT 2 20", 3), ("SORTBY 1 @n MAX 0", 10)):
+            self.assertEqual(len(self.ask("FT.AGGREGATE i * " + steps)), 1 + count, steps)
+        self.assertEqual(self.ask("FT.AGGREGATE i * LIMIT 3 20 SORTBY 2 @t DESC"),
+                         self.ask("FT.AGGREGATE i * SORTBY 2 @t DESC LIMIT 3 20"))
+
+    def test_a_sample_has_its_size_and_varies(self):
+        request = "FT.AGGREGATE i * GROUPBY 0 REDUCE RANDOM_SAMPLE 2 @__key 30"
+        samples = [{key.decode() for key in self.ask(request)[1][1]} for _ in range(2)]
+        self.assertEqual([len(sample & self.found.keys()) for sample in samples], [30, 30])
+        self.assertNotEqual(*samples)
+
+    def test_load_of_all_fields_has_each_name_once(self):
+        self.client.call("HSET", "k:one", "g", "only", "n", "1.50", "other", 7)
+        self.assertEqual(self.ask("FT.AGGREGATE i @g:{only} LOAD * APPLY @other+@n AS g"),
+                         [1, [b"other", b"7", b"n", b"1.5", b"g", b"8.5"]])
+
+    def test_json_is_loaded_as_it_is_returned_and_its_arrays_are_grouped(self):
+        self.ask("FT.CREATE j ON JSON SCHEMA $.tags AS tags TAG $.n AS n NUMERIC")
+        for key, tags in enumerate([["a", "b"], ["b"], []]):
+            self.client.call("JSON.SET", key, "$", json.dumps({"tags": tags, "n": key, "no": None}))
+        self.assertEqual(self.ask("FT.AGGREGATE j * GROUPBY 1 @tags REDUCE COUNT 0 AS n"), [
+            3, [b"tags", b"a", b"n", b"1"], [b"tags", b"b", b"n", b"2"],
+            [b"tags", None, b"n", b"1"]])
+        self.assertEqual(self.ask("FT.AGGREGATE j @n==0 LOAD 5 tags $.no $.tags[*] $[ other"),
+                         [1, [b"tags", b'["a","b"]', b"$.no", None, b"$.tags[*]", b"a"]])
+        self.assertEqual(self.ask("FT.AGGREGATE j @n==1 LOAD * DIALECT 3"),
+                         [1, [b"$", b'[{"tags":["b"],"n":1,"no":null}]']])
+
+    def test_errors_name_what_is_wrong_and_where(self):
+        for steps, error in (
+                ("LOAD 1 @n DIALECT 9", "`9` is no integer from 1 to 4 (argument 7)"),
+                ("NOCONTENT", "Unknown argument `NOCONTENT` (argument 3)"),
+                ("GROUPBY 1 @g LOAD 1 @n", "LOAD cannot follow GROUPBY"),
+                ("APPLY @__score", "Property `__score` not loaded"),
+                ("GROUPBY 0 REDUCE QUANTILE 2 @n 2", "from 0 to 1"),
+                ("GROUPBY 0 REDUCE FIRST_VALUE 2 @n BY", "BY name"),
+                ("APPLY 1 " * 257, "more than 256 steps"),
+                ("LOAD 2049 " + "x " * 2049, "more than 2048 values"),
+                ("APPLY " + "1+" * 9000 + "1", "16384 operands"),
+                ("APPLY '%s' " % ("x" * 600000) * 2, "steps exceed 1048576 bytes"),
+                ("".join("APPLY split('%s') AS %s " % ("1," * 99, name) for name in "abcde")
+                 + "GROUPBY 5 @a @b @c @d @e", "One row takes too much work")):
+            self.assertIn(error, str(self.ask("FT.AGGREGATE i * " + steps)))
+
+    def read_all(self, reply, count=()):
+        rows = reply[0][1:]
+        while reply[1] != 0:
+            reply = self.client.call("FT.CURSOR", "READ", "i", reply[1], *count)
+            rows += reply[0][1:]
+        return rows
+
+    def test_a_cursor_has_the_result_of_its_beginning(self):
+        wanted = self.ask("FT.AGGREGATE i * LOAD 2 @__key @t")[1:]
+        first = self.ask("FT.AGGREGATE i * LOAD 2 @__key @t WITHCURSOR COUNT 7")
+        self.client.call("DEL", *self.found)
+        self.assertEqual((len(first[0]), self.read_all(first, ("COUNT", 11))), (8, wanted))
+        self.assertEqual(str(self.client.ask("FT.CURSOR", "READ", "i", first[1])),
+                         "Cursor not found")
+
+    def test_a_cursor_belongs_to_its_user_database_and_index(self):
+        self.ask("ACL SETUSER u on nopass +@all %R~k:*")
+        self.ask("FT.ALIASADD alias i")
+        owner, other = (self.server.client(user="u", password="x") for _ in range(2))
+        cursor = self.ask("FT.AGGREGATE i * WITHCURSOR COUNT 1", owner)[1]
+        read = "FT.CURSOR READ i %d" % cursor
+        for client, request in ((self.client, read), (owner, "FT.CURSOR READ j %d" % cursor)):
+            self.assertEqual(str(self.ask(request, client)), "Cursor not found")
+        self.assertEqual(str(self.ask("FT.CURSOR DEL i %d" % cursor)), "Cursor does not exist")
+        self.assertEqual(self.ask("FT.CURSOR READ alias %d" % cursor, other)[1], cursor)
+        script = "return redis.call('FT.CURSOR', 'READ', 'i', ARGV[1])"
+        self.assertEqual(other.call("EVAL", script, 0, cursor)[1], cursor)
+        self.assertIn("Cursor not found", str(self.client.ask("EVAL", script, 0, cursor)))
+        other.call("SELECT", 1)
+        self.assertEqual(str(self.ask(read, other)), "Cursor not found")
+        self.ask("ACL SETUSER u resetkeys")
+        self.assertEqual(self.ask(read, owner).code, "NOPERM")
+        self.assertEqual(self.ask("FT.AGGREGATE i *", owner).code, "NOPERM")
+        self.ask("ACL SETUSER u allkeys")
+        self.ask("FT.DROPINDEX i")
+        self.ask("FT.CREATE i SCHEMA t TEXT")
+        self.assertEqual(str(self.ask(read, owner)), "Cursor not found")
+
+    def test_a_cursor_ends_when_its_node_changes_its_role(self):
+        cursor = self.ask("FT.AGGREGATE i * WITHCURSOR COUNT 1")[1]
+        self.client.call("REPLICAOF", "127.0.0.1", eirtest.free_port())
+        self.assertEqual(str(self.client.ask("FT.CURSOR", "READ", "i", cursor)), "Cursor not found")
+
+    def test_the_number_of_cursors_has_a_limit(self):
+        request = "FT.AGGREGATE i * LIMIT 0 2 WITHCURSOR COUNT %d"
+        replies = self.client.pipeline([(request % 1).split()] * 1001)
+        self.assertIn("too many cursors", str(replies[1000]))
+        self.assertEqual(self.ask(request % 2)[1], 0)
+        self.client.call("FT.CURSOR", "DEL", "i", replies[0][1])
+        self.assertNotEqual(self.ask(request % 1)[1], 0)
+
+    def test_aggregations_and_cursors_share_a_limit_and_evict_no_key(self):
+        used = int(self.client.info("memory")["used_memory"])
+        limit = used + 2000000
+        self.client.call("CONFIG", "SET", "maxmemory", limit, "maxmemory-policy", "allkeys-random")
+        large = "FT.AGGREGATE i * APPLY '%s' AS a WITHCURSOR COUNT 1" % ("x" * (limit // 250))
+        cursor = self.ask(large)[1]
+        self.assertIn(TOO_MUCH, str(self.ask(large)))
+        self.assertEqual(self.ask("FT.AGGREGATE i * LIMIT 0 0"), [150])
+        self.assertEqual((self.ask("SET a b"), self.ask("DBSIZE")), ("OK", 151))
+        self.client.call("FT.CURSOR", "DEL", "i", cursor)
+        self.assertIsInstance(self.ask(large), list)
+
+    def test_cluster_clients_can_route_a_cursor_by_its_index(self):
+        self.assertEqual(self.ask("COMMAND INFO ft.cursor|read")[0][3:6], [2, 2, 1])
+
+    def test_an_aggregation_can_be_profiled(self):
+        reply = self.server.client(protocol=3).call(
+            *"FT.PROFILE i AGGREGATE QUERY * GROUPBY 1 @g".split())
+        self.assertEqual((reply["Results"]["total_results"],
+                          reply["Profile"]["Iterators profile"]["Counter"]), (5, 150))
+        call = "redis.call('FT.PROFILE', 'i', 'AGGREGATE', 'QUERY', '*', 'LIMIT', 0, 0)"
+        self.assertEqual(self.client.call("EVAL", "return %s[1]" % call, 0), [150])
+        script = "redis.setresp(3); return %s.map.Results ~= nil" % call
+        self.assertEqual(self.client.call("EVAL", script, 0), 1)
+
+
+if __name__ == "__main__":
+    eirtest.main()
