@@ -1,8 +1,11 @@
-"""LangChain, LangGraph, mem0, Redis OM and GLIDE at their default settings. No model is called: the
-program has a stand-in for embeddings."""
+"""LangChain, LangGraph, mem0, Redis OM, GLIDE, node-redis and RedisVL at their default settings. No
+model is called: the programs have a stand-in for embeddings.
+
+EIR_REDISVL is the directory that find_redisvl of tools/prepare prints."""
 import os
 import subprocess
 import tempfile
+import unittest
 
 import eirtest
 import proxies
@@ -50,6 +53,12 @@ class Applications(eirtest.TestCase):
     def test_redis_om(self):
         self.check("redis-om")
 
+    def test_the_points_and_fuzzy_words_of_redis_om(self):
+        self.check("redis-om-points")
+
+    def test_the_facets_and_reports_of_node_redis(self):
+        self.check("node-redis")
+
     def test_glide(self):
         self.check("glide")
 
@@ -57,6 +66,27 @@ class Applications(eirtest.TestCase):
         cluster = proxies.start_cluster(1, 3)
         self.addCleanup(cluster.cleanup)
         self.check("glide", proxies.proxy_port(cluster.nodes[0]))
+
+
+@eirtest.long
+@unittest.skipUnless(os.environ.get("EIR_REDISVL"), "there is no RedisVL")
+class RedisVl(eirtest.TestCase):
+    def check(self, port):
+        for job in "filters", "keywords", "hybrid", "router":
+            with self.subTest(job):
+                done = subprocess.run(
+                    [os.path.join(os.environ["EIR_REDISVL"], "python"), "-I",
+                     os.path.join(os.path.dirname(SCRIPTS), "with_redisvl.py"), job, str(port)],
+                    capture_output=True, text=True, timeout=60 * eirtest.PATIENCE, check=False)
+                self.assertEqual(done.stdout, "done\n", done.stderr)
+
+    def test_one_server(self):
+        self.check(self.start_server().port)
+
+    def test_three_shards_on_the_proxy_port(self):
+        cluster = proxies.start_cluster(3, 1)
+        self.addCleanup(cluster.cleanup)
+        self.check(proxies.proxy_port(cluster.nodes[0]))
 
 
 if __name__ == "__main__":

@@ -182,7 +182,7 @@ class Shared(eirtest.TestCase):
     def test_recorded_replies_match_through_the_proxy(self):
         for node in self.nodes:
             self.addCleanup(node.call, "CONFIG", "SET", "search-default-dialect", 0)
-        self.replay("redisearch.jsonl", 680)
+        self.replay("redisearch.jsonl", 840)
         self.replay("redisearch-json.jsonl", 45)
         self.replay("valkey-search.jsonl", 190)
 

@@ -38,7 +38,7 @@ class Recorded(eirtest.TestCase):
                     self.assertEqual(wanted, found, request)
 
     def test_recorded_replies_of_redisearch(self):
-        self.replay("redisearch.jsonl", 700)
+        self.replay("redisearch.jsonl", 920)
 
     def test_recorded_replies_of_redisearch_for_json(self):
         self.replay("redisearch-json.jsonl", 50)

@@ -60,11 +60,11 @@ class Figures(eirtest.TestCase):
     @unittest.skipUnless(os.path.exists("/usr/share/wordnet/data.noun"), "there is no WordNet")
     def test_search_is_compared_with_sqlite(self):
         with tempfile.NamedTemporaryFile() as kept:
-            run = figures("--quick", "--json", kept.name, "text")
+            run = figures("--quick", "--json", kept.name, "text", "facets")
             self.assertEqual(run.returncode, 0, run.stderr)
             results = json.load(kept)["figures"]
         for name in ("text-memory", "text-word-sqlite", "text-words-sqlite", "text-phrase-sqlite",
-                     "text-ping-bgsave"):
+                     "text-ping-bgsave", "facets-sqlite", "facets-ping-bgsave"):
             self.assertGreater(results[name]["eir"][0], 0, name)
 
     def test_mistakes_are_refused_before_the_run(self):

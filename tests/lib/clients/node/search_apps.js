@@ -151,6 +151,49 @@ async function redisOm() {
   }
 }
 
+async function redisOmPoints() {
+  const { Repository, Schema } = require("redis-om");
+  const client = await connect();
+  for (const dataStructure of ["JSON", "HASH"]) {
+    const fields = { name: { type: "text" }, stall: { type: "point" } };
+    const schema = new Schema(`stall-${dataStructure}`, fields, { dataStructure });
+    const stalls = new Repository(schema, client);
+    const ids = async (search) => (await search.return.allIds()).map(Number).sort();
+    const where = (field) => stalls.search().where(field);
+    const near = (circle) => circle.origin(-3, 40).radius(250).kilometers;
+
+    await stalls.createIndex();
+    for (const [n, name] of DRINKS.entries())
+      await stalls.save(String(n), { name, stall: { longitude: -3, latitude: 40 + n } });
+    assert.deepEqual(await ids(where("stall").inRadius(near)), [0, 1, 2]);
+    assert.deepEqual(await ids(where("stall").not.inRadius(near)), [3, 4, 5]);
+    assert.deepEqual(await ids(where("name").matches("cofee", { fuzzyMatching: true })), [3, 4]);
+  }
+}
+
+async function nodeRedis() {
+  const client = await connect();
+  const { ft } = client;
+  await ft.create("menu", { text: "TEXT", base: "TAG", price: "NUMERIC" });
+  for (const [price, text] of DRINKS.entries())
+    await client.hSet(`drink:${price}`, { text, base: text.split(",")[0], price });
+
+  const STEPS = [
+    { type: "GROUPBY", properties: "@base", REDUCE: { type: "SUM", property: "@price", AS: "sum" } },
+    { type: "SORTBY", BY: "@sum" },
+  ];
+  const sums = ({ results }) => results.map((row) => `${row.base} ${row.sum}`);
+  assert.deepEqual(sums(await ft.aggregate("menu", "*", { STEPS })), ["tea 3", "lemon 5", "coffee 7"]);
+  assert.deepEqual(await ft.tagVals("menu", "base"), ["coffee", "lemon", "tea"]);
+  assert.match(await ft.explain("menu", "tea -milk"), /^INTERSECT \{\n/);
+
+  const marks = { HIGHLIGHT: true, SUMMARIZE: { LEN: 2, SEPARATOR: "~" } };
+  assert.equal((await ft.search("menu", "sugar", marks)).documents[0].value.text, "milk, <b>sugar</b>~");
+  const { results, profile } = await ft.profileSearch("menu", "tea");
+  assert.deepEqual([results.total, profile.iteratorsProfile.counter], [3, 3]);
+  assert.equal(sums((await ft.profileAggregate("menu", "*", { STEPS })).results).length, 3);
+}
+
 async function glide() {
   const { GlideClient, GlideFt } = require("@valkey/valkey-glide");
   const client = await GlideClient.createClient({
@@ -174,6 +217,8 @@ const APPLICATIONS = {
   "mem0-redis": () => mem0("redis", "redisUrl"),
   "mem0-valkey": () => mem0("valkey", "valkeyUrl"),
   "redis-om": redisOm,
+  "redis-om-points": redisOmPoints,
+  "node-redis": nodeRedis,
   glide,
 };
 
