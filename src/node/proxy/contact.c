@@ -204,7 +204,7 @@ static void give_up(struct node *node, struct proxy_peer *peer)
     LIST_EACH(&peer->hops, struct proxy_hop, hop, in_peer)
     {
         if (hop == peer->probe) continue;
-        proxy_hop_drop(node, hop, peer->why_not != NULL ? peer->why_not : why_silent);
+        proxy_hop_drop(node, hop, peer->why_no_part != NULL ? peer->why_no_part : why_silent);
     }
 }
 
