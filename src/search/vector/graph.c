@@ -4,10 +4,6 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 
-/* Only what a search reads is worth huge pages. The other arrays waste less in smaller pages. */
-#define HOT_PAGE_SIZE  (8 * MIB)
-#define COLD_PAGE_SIZE (256 * KIB)
-
 struct vector_graph *graph_create(const struct vector_options *options)
 {
     struct vector_graph *graph = memory_alloc_zero(sizeof(*graph));
@@ -15,10 +11,10 @@ struct vector_graph *graph_create(const struct vector_options *options)
                     vector_space_of(options->type, options->metric, options->dimension));
     graph->m = MIN(MAX(options->m, SEARCH_GRAPH_M_MIN), SEARCH_GRAPH_M_MAX);
     graph->ef_construction = MIN(MAX(options->ef_construction, graph->m), SEARCH_GRAPH_WIDTH_MAX);
-    paged_array_init(&graph->codes, graph->space.size, HOT_PAGE_SIZE - 1);
-    paged_array_init(&graph->links, links_max(graph, 0) * sizeof(uint32_t), HOT_PAGE_SIZE / 2 - 1);
-    paged_array_init(&graph->facts, sizeof(struct node_facts), COLD_PAGE_SIZE);
-    paged_array_init(&graph->states, sizeof(struct node_state), COLD_PAGE_SIZE);
+    paged_array_init(&graph->codes, graph->space.size);
+    paged_array_init(&graph->links, links_max(graph, 0) * sizeof(uint32_t));
+    paged_array_init(&graph->facts, sizeof(struct node_facts));
+    paged_array_init(&graph->states, sizeof(struct node_state));
     graph->entry = NODE_NONE;
     return graph;
 }

@@ -107,14 +107,18 @@ static void expand(struct graph_search *search, uint32_t node, int64_t *work)
     }
     *work -= 4 + (int64_t)count * code_work(graph);
 
+    const struct vector_code *codes[GRAPH_LINKS_MAX];
     size_t size = MIN(graph->space.size, PREFETCH_SIZE), lead = PREFETCH_SIZE / size;
-    for (size_t i = 0; i < MIN(lead, count); i++) prefetch(node_code(graph, fresh[i]), size);
+    for (size_t i = 0; i < count; i++) {
+        codes[i] = node_code(graph, fresh[i]);
+        if (i < lead) prefetch(codes[i], size);
+    }
     near_node nearer[GRAPH_LINKS_MAX];
     near_node worst = search->count < search->width ? UINT64_MAX : search->beam[search->count - 1];
     size_t nearer_count = 0;
     for (size_t i = 0; i < count; i++) {
-        if (i + lead < count) prefetch(node_code(graph, fresh[i + lead]), size);
-        float distance = measure(search, fresh[i], node_code(graph, fresh[i]), work);
+        if (lead < count - i) prefetch(codes[i + lead], size);
+        float distance = measure(search, fresh[i], codes[i], work);
         nearer[nearer_count] = near_make(distance, fresh[i]);
         nearer_count += nearer[nearer_count] < worst;
     }

@@ -8,6 +8,7 @@
 #include "os/clock.h"
 #include "os/process.h"
 #include "resp/reply.h"
+#include "tools/common/info_reply.h"
 #include <stdio.h>
 
 #define M_DEFAULT               16
@@ -22,7 +23,7 @@
 #define POLL_MS_MIN 5
 #define POLL_MS_MAX 200
 #define PROGRESS_MS 5000
-#define PATIENCE_MS 60000 /* for a server that is not done, and does not work either */
+#define PATIENCE_MS 300000 /* for a server that is not done, and does not work either */
 
 void vector_trial_init(struct vector_trial *trial, struct contestant *contestant,
                        const struct benchmark_options *options, const struct vector_set *set)
@@ -197,13 +198,22 @@ bool vector_trial_await_graph(struct vector_trial *trial, time_ms end_ms)
     }
 }
 
+/* Eir waits a while before it writes its cache file. Other servers lack this field. */
+static bool has_graph_work(const struct vector_trial *trial)
+{
+    struct resp_value *info = benchmark_link_ask(&server_of(trial)->link, "INFO", "search", NULL);
+    bool has_work = bytes_equal(info_reply_find(info, "eir_search_graph_work_pending"), BYTES("1"));
+    resp_value_destroy(info);
+    return has_work;
+}
+
 bool vector_trial_await_idle(struct vector_trial *trial, time_ms *busy_ms)
 {
     if (!vector_trial_await_graph(trial, TIME_NEVER)) return false;
     for (*busy_ms = clock_now_ms(); clock_now_ms() - *busy_ms < PATIENCE_MS;) {
         if (is_busy_during(trial, POLL_MS_MAX))
             *busy_ms = clock_now_ms();
-        else if (measured_server_info(server_of(trial), "search_graph_work_pending") == 0)
+        else if (!has_graph_work(trial))
             return true;
     }
     return fail(trial, "the work on the graph does not end");
