@@ -112,7 +112,7 @@ static bool read_amount(struct arguments *arguments, const char *keyword, double
     return arguments_fail(arguments, "Bad arguments for %s: it is negative or infinite", keyword);
 }
 
-/* Reads an option that has no effect on an exact scan. */
+/* Reads an option that may be left out. */
 static bool read_tuning(struct arguments *arguments, struct vector_options *vector)
 {
     if (arguments_accept(arguments, "INITIAL_CAP"))
