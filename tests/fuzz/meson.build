@@ -39,6 +39,7 @@ fuzz_harnesses = [
   ['replica', repl_dep],
   ['request', resp_dep],
   ['script_values', [commands_dep, script_dep]],
+  ['search_aggregate', search_dep, '5000'],
   ['search_definition', search_dep],
   ['search_parts', search_dep, '5000'],
   ['search_modules', [persist_dep, search_dep], '10000'],

@@ -3,7 +3,7 @@
 
 #include "base/ensure.h"
 #include "base/memory.h"
-#include "search/index/matches.h"
+#include "search/aggregate/tally.h"
 #include "types/hash.h"
 #include "types/json/select.h"
 #include <math.h>
@@ -23,6 +23,7 @@ struct row_source {
     struct search_document document;
     struct json_selection selection;
     struct buffer text;
+    struct tag_tally *tally;       /* owned; if it is set, it takes the matches */
     struct search_matches matches; /* not with KNN */
 };
 
@@ -56,6 +57,7 @@ struct row_source *row_source_create(const struct source_options *options)
 void row_source_destroy(struct row_source *source)
 {
     if (source == NULL) return;
+    tag_tally_destroy(source->tally);
     if (source->options.nearest == NULL) matches_fini(&source->matches);
     search_document_fini(&source->document);
     json_selection_fini(&source->selection);
@@ -65,7 +67,7 @@ void row_source_destroy(struct row_source *source)
 
 uint64_t row_source_match_count(const struct row_source *source)
 {
-    return source->match_count;
+    return source->tally != NULL ? tag_tally_match_count(source->tally) : source->match_count;
 }
 
 /* ---- Values ---- */
@@ -313,12 +315,15 @@ static bool add_next_nearest(struct row_source *source)
 
 static bool add_next_match(struct row_source *source, int64_t *work)
 {
+    if (source->tally != NULL) return tag_tally_step(source->tally, work);
     struct search_match match;
     struct search_error error;
     enum match_result result = matches_next(&source->matches, &match, work, &error);
     if (result == MATCH_FAILED) workspace_fail(source->space, "%s", error.text);
     if (result != MATCH_FOUND) return result == MATCH_END;
-    source->match_count++;
+    if (source->match_count++ == 0)
+        source->tally = tag_tally_create(source->options.aggregation, &source->matches, match.doc);
+    if (source->tally != NULL) return false;
     if (source->reads_keys && has_changed(source, match.doc))
         add_changed_row(source, doc_key(match.doc), match.score);
     else

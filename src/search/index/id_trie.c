@@ -107,3 +107,15 @@ uint64_t id_trie_next(const struct id_trie *trie, uint64_t from)
 {
     return from >> trie->shift >= 64 ? ID_END : next_below(&trie->root, trie->shift, from);
 }
+
+uint64_t id_trie_bits(const struct id_trie *trie, uint64_t first)
+{
+    if (first >> trie->shift >= 64) return 0;
+    const struct id_trie_node *node = &trie->root;
+    for (unsigned shift = trie->shift; shift > 0; shift -= 6) {
+        unsigned branch = first >> shift & 63;
+        if (!(node->bits >> branch & 1)) return 0;
+        node = &node->children[id_trie_rank(node->bits, branch)];
+    }
+    return node->bits;
+}

@@ -39,6 +39,8 @@ void id_trie_clear(struct id_trie *trie, void (*release)(void *value, size_t *by
                    size_t *bytes);
 /* Returns the first id that is not below `from`, or ID_END. */
 uint64_t id_trie_next(const struct id_trie *trie, uint64_t from);
+/* Returns a bit for each of the 64 ids from `first` on, which is a multiple of 64. */
+uint64_t id_trie_bits(const struct id_trie *trie, uint64_t first);
 
 /* Counts the bits below one. The builtin would be a call on processors that may lack POPCNT. */
 static inline unsigned id_trie_rank(uint64_t bits, unsigned branch)

@@ -29,6 +29,7 @@ struct search_index *search_index_create(const struct search_definition *definit
 {
     struct search_index *index = memory_alloc_zero(sizeof(*index));
     index->definition = definition;
+    index->expiry_min_ms = TIME_NEVER;
     index->field_count = definition->field_count;
     index->fields = memory_alloc_zero(index->field_count * sizeof(*index->fields));
     doc_table_init(&index->docs, hash_key);
@@ -209,15 +210,26 @@ static void add_missing_fields(struct search_index *index, const struct search_d
     }
 }
 
-static void add_tags(struct search_index *index, const struct search_value *value, int64_t *work)
+static bool may_be_cut(struct bytes value, char separator)
+{
+    if (value.size == 0 || separator == 0) return value.size == 0;
+    return (uint8_t)value.data[0] <= ' ' || (uint8_t)value.data[value.size - 1] <= ' ' ||
+           bytes_index_of(value, separator) >= 0;
+}
+
+static void add_tags(struct search_index *index, const struct search_value *value, bool is_first,
+                     int64_t *work)
 {
     const struct search_field *field = &index->definition->fields[value->field];
-    struct search_dictionary *tags = &index->fields[value->field].tags;
+    struct field_index *own = &index->fields[value->field];
+    struct search_dictionary *tags = &own->tags;
+    own->has_cut_values |= !is_first || may_be_cut(value->text, field->separator);
     struct bytes rest = value->text;
     bool keeps_case = field->flags & FIELD_CASESENSITIVE;
     while (words_next_tag(field->separator, keeps_case, &rest, &index->scratch)) {
         struct bytes text = buffer_bytes(&index->scratch);
         if (text.size == 0 && !(field->flags & FIELD_INDEXEMPTY)) continue;
+        own->has_lowered_values |= !bytes_equal(text, value->text);
         struct search_term *term =
             find_or_add_term(index, tags, dictionary_hash(tags, text), text, work);
         if (term->postings.last_id <= index->docs.last_id) add_posting(index, term, 0);
@@ -242,10 +254,11 @@ static void add_records(struct search_index *index, const struct search_document
         const struct search_value *value = &document->values[i];
         const struct search_field *field = &index->definition->fields[value->field];
         if (field->flags & FIELD_NOINDEX) continue;
-        if (field->type == FIELD_TAG) add_tags(index, value, work);
+        bool is_first = i == 0 || value[-1].field != value->field;
+        if (field->type == FIELD_TAG) add_tags(index, value, is_first, work);
         if (search_type_has_numbers(field->type)) add_number(index, value, work);
         if (field->type != FIELD_TEXT) continue;
-        if (i > 0 && value[-1].field == value->field) position += VALUE_GAP;
+        if (!is_first) position += VALUE_GAP;
         if (index_marks_stems(index)) add_stems(index, value, document->language, position, work);
         add_words(index, field, value->text, &position, work);
     }
@@ -316,6 +329,7 @@ void search_index_put(struct search_index *index, struct bytes key, uint32_t slo
         .slot = slot,
         .expiry_ms = document->expiry_ms == EXPIRY_NONE ? TIME_NEVER : document->expiry_ms,
     };
+    index->expiry_min_ms = MIN(index->expiry_min_ms, facts.expiry_ms);
     if (index->docs.by_key != NULL) table_prefetch_bucket(index->docs.by_key, facts.hash);
     facts.digest = digest_values(index, document, work);
     *work -= 30 + (int64_t)key.size / 16;

@@ -11,6 +11,9 @@
 /* What finds documents by one field. The TEXT fields share one dictionary instead. */
 struct field_index {
     struct search_dictionary tags;
+    /* Whether any value has ever differed from its tags: it was empty, trimmed, split or one of
+     * several; or it was put in lower case. If not, the tags can stand for the values. */
+    bool has_cut_values, has_lowered_values;
     struct pair_tree numbers;     /* pairs of index_number_key and a document's id */
     struct vector_store *vectors; /* owned; NULL for another type */
 };
@@ -44,6 +47,7 @@ struct search_index {
     uint64_t record_count, term_count;
     size_t record_bytes;       /* of those, with their terms and trees */
     uint64_t version;          /* rises whenever postings may move */
+    time_ms expiry_min_ms;     /* the earliest that any document has ever had */
     time_ms last_scan_ms;      /* the latest wall time of any scan */
     struct buffer scratch;     /* for one word or tag */
     struct doc_size next_size; /* of the document whose records are being written */

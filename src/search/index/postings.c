@@ -300,3 +300,20 @@ void postings_skip_to_bit(struct postings_cursor *cursor, const struct id_bitmap
     cursor->at = at;
     cursor->posting = posting;
 }
+
+uint64_t postings_count_bits(struct postings_cursor *cursor, const struct id_bitmap *bitmap,
+                             int64_t *work)
+{
+    ensure(!cursor->postings->has_places);
+    const uint8_t *at = cursor->at, *end = cursor->end;
+    uint64_t id = cursor->posting.id, count = 0;
+    for (; id - bitmap->first < bitmap->count; id += varint_read(&at)) {
+        uint64_t offset = id - bitmap->first;
+        count += bitmap->words[offset / 64] >> offset % 64 & 1;
+        if (at == end) break;
+    }
+    *work -= 1 + (at - cursor->at) / 4;
+    cursor->at = at;
+    cursor->posting.id = id;
+    return count;
+}

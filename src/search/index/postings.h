@@ -66,5 +66,9 @@ void postings_seek(struct postings_cursor *cursor, struct posting target, uint64
  * the last one of its block. */
 void postings_skip_to_bit(struct postings_cursor *cursor, const struct id_bitmap *bitmap,
                           int64_t *work);
+/* Follows a seek in postings without places. It counts the ids that are in the bitmap, from the
+ * present one to the last of its block, and stops at that. */
+uint64_t postings_count_bits(struct postings_cursor *cursor, const struct id_bitmap *bitmap,
+                             int64_t *work);
 
 #endif

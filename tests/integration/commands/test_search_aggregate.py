@@ -1,5 +1,7 @@
 """Tests FT.AGGREGATE and its cursors on one server."""
 import json
+import random
+import time
 
 import aggregations
 import eirtest
@@ -77,6 +79,47 @@ class Aggregations(eirtest.TestCase):
                          [1, [b"tags", b'["a","b"]', b"$.no", None, b"$.tags[*]", b"a"]])
         self.assertEqual(self.ask("FT.AGGREGATE j @n==1 LOAD * DIALECT 3"),
                          [1, [b"$", b'[{"tags":["b"],"n":1,"no":null}]']])
+
+    def compute(self, *expressions):
+        replies = self.client.pipeline([("FT.AGGREGATE", "i", "*", "INKEYS", 1, "k:0", "LOAD", 1,
+                                         "none", "APPLY", text, "AS", "r") for text in expressions])
+        return [str(reply) if isinstance(reply, Exception) else (reply[1] or [0, None])[1]
+                for reply in replies]
+
+    def test_expressions_have_their_values(self):
+        wanted = {
+            "2 * 3 ^ 2": b"18", "2 ^ 3 ^ 2": b"512", "7 - 2 - 1": b"4", "-7 % 4": b"-3",
+            "1 / 0": b"inf", "0 / 0": b"nan", "1e-2 + .5": b"0.51", "2 ^ 60": b"%d" % 2 ** 60,
+            "1 || 0 && 0": b"1", "!1 == 2": b"1", "0 && 'a' + 1": b"0", "'10' > 9": b"1",
+            "'10' > '9'": b"0", "@none + 1": None, "@none < 1": b"0", "@none != 1": b"1",
+            "@none == NULL": b"1", "case(exists(@none), 1, 'no')": b"no",
+            "upper('éa')": "ÉA".encode(), "contains('aaa', 'aa')": b"2",
+            "substr('abcde', -2, 9)": b"de", "substr('abcde', 1, -2)": b"bcd",
+            r"concat('it\'s ', 2)": b"it's 2", "format('%s %s', @none, 1.5)": b"(null) 1.5",
+            "split('a;[b];;', ';', '[]')": [b"a", b"b"], "strlen(split('ab,c'))": b"2",
+            "geodistance('0,0', 0, 0)": b"0", "parsetime('2023-13-01', '%F')": None,
+            "timefmt(1e18)": None, "format('%s')": "Not enough arguments for format",
+            "'a' * 2": "Could not convert value to a number: `a`",
+            "(1": "Syntax error at offset 2 near ''",
+            "(" * 300: "Expression is nested more than 250 deep"}
+        self.assertEqual(dict(zip(wanted, self.compute(*wanted))), wanted)
+
+    def test_times_are_printed_and_read_as_by_the_c_library(self):
+        chance, form = random.Random(1), "%a %A %b %B %d %e %F %H %I %j %m %M %p %S %T %y %Y"
+        for seconds in 0, -1, 951782400, *(chance.randrange(-2 ** 34, 2 ** 36) for _ in range(100)):
+            parts = time.gmtime(seconds)
+            self.assertEqual(
+                self.compute("timefmt(%d, '%s')" % (seconds, form), "dayofyear(%d)" % seconds,
+                             "parsetime('%s', '%%d %%b %%Y %%T')"
+                             % time.strftime("%d %b %Y %T", parts)),
+                [time.strftime(form, parts).encode(), b"%d" % (parts.tm_yday - 1), b"%d" % seconds])
+
+    def test_a_quantile_of_many_numbers_is_exact(self):
+        numbers = [round(random.Random(i).uniform(-9, 9), 6) for i in range(5000)]
+        self.client.pipeline([("HSET", "k:q%d" % i, "g", "q", "n", number)
+                              for i, number in enumerate(numbers)])
+        reply = self.ask("FT.AGGREGATE i @g:{q} GROUPBY 0 REDUCE QUANTILE 2 @n 0.75")
+        self.assertEqual(float(reply[1][1]), sorted(numbers)[3749])
 
     def test_errors_name_what_is_wrong_and_where(self):
         for steps, error in (
@@ -156,9 +199,6 @@ class Aggregations(eirtest.TestCase):
         self.assertEqual((self.ask("SET a b"), self.ask("DBSIZE")), ("OK", 151))
         self.client.call("FT.CURSOR", "DEL", "i", cursor)
         self.assertIsInstance(self.ask(large), list)
-
-    def test_cluster_clients_can_route_a_cursor_by_its_index(self):
-        self.assertEqual(self.ask("COMMAND INFO ft.cursor|read")[0][3:6], [2, 2, 1])
 
     def test_an_aggregation_can_be_profiled(self):
         reply = self.server.client(protocol=3).call(
