@@ -112,8 +112,10 @@ class Replies(eirtest.TestCase):
         names = client.call("ACL", "CAT", "search")
         self.assertIn(b"ft._list", names)
         for row in client.call("COMMAND", "INFO", *names):
-            is_routed = not row[0].startswith(b"ft._")
-            self.assertEqual(row[3:6], [is_routed] * 3)
+            is_routed = not row[0].startswith(b"ft._") and row[0] not in (b"ft.cursor",
+                                                                          b"ft.cursor|help")
+            place = is_routed * (2 if b"|" in row[0] else 1)
+            self.assertEqual(row[3:6], [place, place, is_routed])
             self.assertEqual([plain(spec)[b"flags"] for spec in row[8]], [[b"not_key"]] * is_routed)
 
 
