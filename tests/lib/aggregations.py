@@ -144,8 +144,9 @@ class Case:
         """Returns its words, its function of a group's rows, and the list of its kind of name."""
         kind = self.chance.choice(["COUNT", "SUM", "AVG", "MIN", "MAX", "STDDEV", "QUANTILE",
                                    "COUNT_DISTINCT", "TOLIST", "FIRST_VALUE", "RANDOM_SAMPLE"])
-        if kind == "COUNT":
-            return [kind, 0], len, self.next_numbers
+        # Only a sample that has room for all values is foreseeable.
+        if kind == "COUNT" or kind == "RANDOM_SAMPLE" and len(self.rows) > 300:
+            return ["COUNT", 0], len, self.next_numbers
         is_set = kind in ("COUNT_DISTINCT", "TOLIST")
         name = self.use(self.numbers + (self.texts + self.lists if is_set else []))
 

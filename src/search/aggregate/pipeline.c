@@ -36,6 +36,7 @@ struct pipeline_reader {
 static void *grow(void *items, size_t count, size_t size)
 {
     if ((count & (count - 1)) == 0) items = memory_realloc(items, MAX(2 * count, 1) * size);
+    ensure(items != NULL);
     memset((char *)items + count * size, 0, size);
     return items;
 }

@@ -285,12 +285,11 @@ static void add_changed_row(struct row_source *source, struct bytes key, double 
     source->space->row_work += CHANGED_WORK + (SEARCH_ANY_WORK - work);
 }
 
-/* Whether the key may have other values than its document, which may be NULL. */
+/* Whether the key may have other values than its document. */
 static bool has_changed(struct row_source *source, const struct search_doc *doc)
 {
     const struct source_options *options = &source->options;
-    if (doc == NULL || doc->id > source->last_id || !doc_table_is_live(&options->index->docs, doc))
-        return true;
+    if (doc->id > source->last_id || !doc_table_is_live(&options->index->docs, doc)) return true;
     if (options->stale->queued_count == 0) return false;
     struct key key = keyspace_key(options->scope.keyspace, options->scope.db, doc_key(doc));
     const struct stale_key *stale = stale_find(options->stale, &key);
@@ -306,7 +305,7 @@ static bool add_next_nearest(struct row_source *source)
     struct search_row row = search_scan_row_at(source->options.nearest, source->match_count++);
     const struct search_doc *doc = doc_table_find(docs, doc_table_hash(docs, row.key), row.key);
     source->space->row_work += KEY_WORK;
-    if (has_changed(source, doc))
+    if (doc == NULL || has_changed(source, doc))
         add_changed_row(source, row.key, row.score);
     else
         add_row(source, &(struct source_row){ doc, row.score, .distances = row.distances });

@@ -28,7 +28,7 @@ class Shards(eirtest.TestCase):
                     for words in [aggregations.Case(self.found, random.Random(seed)).words]
                     if not {"TOLIST", "RANDOM_SAMPLE", "STDDEV"} & set(words)]
         requests += [("FT.AGGREGATE", "i", "*", *steps.split())
-                     for steps in ("LOAD *", "APPLY @t+1", "GROUPBY 1 @none", "TIMEOUT 5000 HEN")]
+                     for steps in ("LOAD *", "APPLY 'a'+1", "GROUPBY 1 @none", "TIMEOUT 5000 HEN")]
         proxy = proxies.connect(cluster.nodes[1], protocol=3)
         self.assertEqual(*([str(reply) for reply in client.pipeline(requests)]
                            for client in (proxy, alone.client(protocol=3))))
@@ -40,6 +40,20 @@ class Shards(eirtest.TestCase):
         self.assertEqual([row["extra_attributes"][b"__key"].decode()
                           for row in first["results"] + second["results"]], sorted(self.found))
         self.assertEqual(cursor, 0)
+
+    @eirtest.long
+    def test_parts_that_take_many_slices_are_merged_and_have_a_limit(self):
+        cluster = self.start(3, 1)
+        self.found.update(aggregations.documents("k:more", 6000))
+        proxies.connect(cluster.nodes[0]).pipeline(aggregations.writes(self.found))
+        client = cluster.nodes[0].client()
+        aggregations.check(self, client, self.found, range(60))
+        limit = int(client.info("memory")["used_memory"]) + 20000000
+        client.call("CONFIG", "SET", "maxmemory", limit)
+        reply = client.ask("FT.AGGREGATE", "i", "*", "APPLY", "'%s'" % ("x" * (limit // 5500)),
+                           "AS", "a")
+        self.assertIn("needs more memory than is left", str(reply))
+        aggregations.check(self, client, self.found, range(5))
 
     @eirtest.long
     def test_the_replica_of_one_shard_sends_a_cursor_to_the_primary(self):
