@@ -144,6 +144,8 @@ static void code_part(struct part_codec *codec, struct query_part *part)
         code_stats(codec, &part->stats);
     } else if (kind == PART_AGGREGATION) {
         part->record = code_text(codec, part->record);
+    } else if (kind == PART_STATISTICS) {
+        part->statistics = code_text(codec, part->statistics);
     }
 }
 
@@ -204,7 +206,9 @@ bool part_read(struct bytes text, struct query_part *part)
 bool parts_agree(const struct query_part *parts, size_t count)
 {
     for (size_t i = 1; i < count; i++)
-        if (parts[i].kind != parts[0].kind || parts[i].digest != parts[0].digest) return false;
+        if (parts[i].kind != parts[0].kind || parts[i].digest != parts[0].digest ||
+            parts[i].statistics.size != parts[0].statistics.size)
+            return false;
     return true;
 }
 
@@ -330,6 +334,19 @@ void parts_merge_rows(const struct query_part *parts, size_t count, bool may_rep
 }
 
 /* A term that several shards have counts for each. Every shard sees every query. */
+void parts_merge_statistics(const struct query_part *parts, size_t count, struct buffer *into)
+{
+    for (size_t at = 0; at + sizeof(uint64_t) <= parts[0].statistics.size; at += sizeof(uint64_t)) {
+        uint64_t sum = 0, number;
+        for (size_t i = 0; i < count; i++) {
+            ensure(parts[i].statistics.size == parts[0].statistics.size);
+            memcpy(&number, parts[i].statistics.data + at, sizeof(number));
+            sum += number;
+        }
+        buffer_append(into, bytes_of(&sum, sizeof(sum)));
+    }
+}
+
 void parts_merge_stats(const struct query_part *parts, size_t count, struct catalog_stats *stats)
 {
     *stats = (struct catalog_stats){ .backfill_share = 1 };

@@ -3,7 +3,7 @@
  * A part says all that the merge needs, so the node that merges needs neither the index nor the
  * request. A row's bytes for the client are made by its shard, and are opaque here.
  *
- *     part  = kind digest moves:text profile [rows | info | aggregation]
+ *     part  = kind digest moves:text profile [rows | info | aggregation | statistics:text]
  *     rows  = page count row... body...
  *     info  = record:text stats
  *     row   = key:text nearness number text body-size
@@ -23,6 +23,7 @@ enum part_kind {
     PART_NOT_OWNER,  /* the shard was asked as the index's one owner, but the index has several */
     PART_NOT_TARGET, /* the shard was asked for slots that it does not import */
     PART_AGGREGATION,
+    PART_STATISTICS, /* the shard needs the sums of these before it can give its part */
     PART_KIND_COUNT,
 };
 
@@ -48,6 +49,7 @@ struct query_part {
     /* PART_INFO; the record also in PART_AGGREGATION */
     struct bytes record; /* base/index_record.h */
     struct catalog_stats stats;
+    struct bytes statistics; /* PART_STATISTICS: a struct search_statistics */
 };
 
 /* ---- At a shard ---- */
@@ -65,6 +67,8 @@ void part_write_row(const struct search_row *row, size_t body_size, struct buffe
 bool part_read(struct bytes text, struct query_part *part);
 /* Whether the parts answer by one definition. Only such parts can be merged. */
 bool parts_agree(const struct query_part *parts, size_t count);
+/* Appends the sums of the statistics of parts that agree. */
+void parts_merge_statistics(const struct query_part *parts, size_t count, struct buffer *into);
 
 struct merged_page {
     uint64_t total;

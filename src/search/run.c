@@ -12,6 +12,7 @@
 #include "base/memory.h"
 #include "search/aggregate/source.h"
 #include "search/catalog_internal.h"
+#include "search/index/term_counts.h"
 #include <stdio.h>
 
 /* Checking a rewritten row against the query takes about two microseconds. */
@@ -31,10 +32,11 @@ struct search_run {
     bool has_begun;
     uint64_t ticket;
     time_ms began_ms;
-    /* At most one of these two is set. Both are owned. */
+    /* At most one of these three is set. All are owned. */
     struct search_scan *scan;
     struct tag_walk *tags;
-    bool lists_tags;
+    struct term_counts *counts;
+    bool lists_tags, counts_terms;
     uint32_t tag_field;
     /* Both are owned, or NULL. The source takes the place of the scan, or with KNN follows it. */
     struct aggregation *aggregation;
@@ -89,6 +91,8 @@ static void end_scan(struct search_run *run)
     row_source_destroy(run->source);
     search_scan_destroy(run->scan);
     tag_walk_destroy(run->tags);
+    term_counts_destroy(run->counts);
+    run->counts = NULL;
     run->source = NULL;
     run->scan = NULL;
     run->tags = NULL;
@@ -146,6 +150,25 @@ void search_run_list_tags(struct search_run *run, uint32_t field)
     ensure(!run->has_begun);
     run->lists_tags = true;
     run->tag_field = field;
+}
+
+/* The query itself will follow, so this run does not count as one. */
+bool search_run_count_terms(struct search_run *run)
+{
+    ensure(!run->has_begun);
+    if (run->request == NULL || !search_request_uses_statistics(run->request)) return false;
+    run->counts_terms = true;
+    run->entry->query_count--;
+    run->entry->catalog->query_count--;
+    aggregation_destroy(run->aggregation);
+    run->aggregation = NULL;
+    return true;
+}
+
+void search_run_set_statistics(struct search_run *run, struct bytes statistics)
+{
+    ensure(!run->has_begun);
+    if (run->request != NULL) search_request_set_statistics(run->request, statistics);
 }
 
 void search_run_aggregate(struct search_run *run, struct aggregation *aggregation)
@@ -226,7 +249,9 @@ static void begin_scan(struct search_run *run)
     }
     struct search_scope scope = scope_of(run);
     int64_t before = memory_used_by_thread();
-    if (run->lists_tags)
+    if (run->counts_terms)
+        run->counts = term_counts_create(run->entry->derived->index, run->request);
+    else if (run->lists_tags)
         run->tags = tag_walk_create(run->entry->derived->index, run->tag_field, &scope);
     else
         run->scan = search_scan_create(run->entry->derived->index, run->request, &scope);
@@ -251,10 +276,14 @@ static enum run_state state_of(enum scan_state state)
     return state == SCAN_DONE ? RUN_DONE : state == SCAN_FAILED ? RUN_FAILED : RUN_MORE;
 }
 
-static enum run_state step_tags(struct search_run *run, int64_t *work, struct search_error *error)
+static enum run_state step_terms(struct search_run *run, int64_t *work, struct search_error *error)
 {
     int64_t before = memory_used_by_thread();
-    enum scan_state state = tag_walk_step(run->tags, work, error);
+    enum scan_state state = SCAN_MORE;
+    if (run->tags != NULL)
+        state = tag_walk_step(run->tags, work, error);
+    else if (term_counts_step(run->counts, work))
+        state = SCAN_DONE;
     count_scan(run, before);
     return state_of(state);
 }
@@ -277,7 +306,7 @@ static enum run_state step_source(struct search_run *run, int64_t *work, struct 
 static enum run_state step_scan(struct search_run *run, time_ms wall_ms, int64_t *work,
                                 struct search_error *error)
 {
-    if (run->tags != NULL) return step_tags(run, work, error);
+    if (run->tags != NULL || run->counts != NULL) return step_terms(run, work, error);
     if (run->source != NULL) return step_source(run, work, error);
     while (*work > 0) {
         int64_t before = memory_used_by_thread();
@@ -303,7 +332,7 @@ static enum run_state advance(struct search_run *run, time_ms wall_ms, int64_t *
 {
     struct catalog_entry *entry = run->entry;
     if (run->has_all_rows) return state_of(aggregation_finish(run->aggregation, work, error));
-    if (run->scan != NULL || run->tags != NULL || run->source != NULL)
+    if (run->scan != NULL || run->tags != NULL || run->counts != NULL || run->source != NULL)
         return step_scan(run, wall_ms, work, error);
 
     if (run->request != NULL && upkeep_is_paused(entry)) return fail(error, error_index_paused);
@@ -373,6 +402,11 @@ const struct tag_walk *search_run_tags(const struct search_run *run)
 {
     ensure(run->tags != NULL);
     return run->tags;
+}
+
+struct bytes search_run_statistics(const struct search_run *run)
+{
+    return run->counts != NULL ? term_counts_result(run->counts) : BYTES_EMPTY;
 }
 
 struct aggregation *search_run_aggregation(const struct search_run *run)

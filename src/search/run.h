@@ -22,6 +22,10 @@ void search_run_list_tags(struct search_run *run, uint32_t field);
 void search_run_measure(struct search_run *run, struct query_profile *profile);
 /* So may this, which adopts the aggregation of the run's request. The run is done when that is. */
 void search_run_aggregate(struct search_run *run, struct aggregation *aggregation);
+/* For a shard, after those. If the request's result depends on statistics, the first makes the run
+ * only count this shard's, and returns true. The second gives it the sums over all shards. */
+bool search_run_count_terms(struct search_run *run);
+void search_run_set_statistics(struct search_run *run, struct bytes statistics);
 
 enum run_state {
     RUN_MORE,
@@ -37,6 +41,7 @@ enum run_state search_run_step(struct search_run *run, time_ms wall_ms, int64_t 
 /* After RUN_DONE, and until the next write: each row's key exists, and matches the query. */
 const struct search_scan *search_run_scan(const struct search_run *run);
 const struct tag_walk *search_run_tags(const struct search_run *run);
+struct bytes search_run_statistics(const struct search_run *run); /* empty unless it has counted */
 /* Both return NULL if the run has none. After the second, the run may only be destroyed. */
 struct aggregation *search_run_aggregation(const struct search_run *run);
 struct aggregation *search_run_take_aggregation(struct search_run *run);

@@ -4,7 +4,10 @@
  * a replica's may be behind, and a node without slots has none.
  *
  * Keys that move one by one go from the source to the target. So the target is asked for such a
- * slot after the source has answered: a key may then be found twice, but never missed. */
+ * slot after the source has answered: a key may then be found twice, but never missed.
+ *
+ * Scores from each shard's own statistics could not be compared. So a ranked query takes one round
+ * more, in which the shards only count. */
 #include "base/error_text.h"
 #include "base/index_record.h"
 #include "base/number.h"
@@ -23,6 +26,8 @@ struct coordination {
     struct query_style style;
     bool may_omit;
     bool has_many_owners; /* although the index's name has a hash tag */
+    bool has_counted;
+    struct buffer statistics; /* the sums of that round */
     /* Owned. The first asks the owners of the slots, and each other one a target. */
     struct gather **gathers;
     size_t gather_count;
@@ -59,6 +64,7 @@ void coordination_destroy(struct coordination *coordination)
     memory_free(coordination->gathers);
     memory_free(coordination->parts);
     buffer_fini(&coordination->profiles);
+    buffer_fini(&coordination->statistics);
     memory_free(coordination);
 }
 
@@ -84,14 +90,17 @@ static void ask(struct coordination *coordination, struct call *call, struct byt
 {
     const struct query_style *style = &coordination->style;
     char dialect = (char)('0' + style->default_dialect), timeout[NUMBER_TEXT_MAX];
-    char flags =
-        (char)('0' + style->is_flat * PART_IS_FLAT + style->is_profiled * PART_IS_PROFILED);
+    bool may_count = request.reach == GATHER_PRIMARIES && !coordination->has_counted;
+    char flags = (char)('0' + style->is_flat * PART_IS_FLAT +
+                        style->is_profiled * PART_IS_PROFILED + may_count * PART_MAY_COUNT);
     struct bytes *argv = memory_alloc((PART_ARGUMENTS + (size_t)call->argc) * sizeof(*argv));
     argv[0] = BYTES("FT._PART");
     argv[1] = scope;
     argv[2] = bytes_of(&dialect, 1);
     argv[3] = bytes_of(timeout, number_print(style->timeout_ms, timeout));
     argv[4] = bytes_of(&flags, 1);
+    argv[5] =
+        coordination->statistics.size > 0 ? buffer_bytes(&coordination->statistics) : BYTES_EMPTY;
     memcpy(argv + PART_ARGUMENTS, call->argv, call->argc * sizeof(*argv));
     argv[PART_ARGUMENTS] = bytes_text(call->command->name); /* the client's may be renamed */
     request.argv = argv;
@@ -146,7 +155,8 @@ static bool ask_targets(struct coordination *coordination, struct call *call)
 
 static bool is_answer_to(const struct call *call, enum part_kind kind)
 {
-    return kind == query_part_kind(call) || kind == PART_NOT_OWNER || kind == PART_NOT_TARGET;
+    return kind == query_part_kind(call) || kind == PART_NOT_OWNER || kind == PART_NOT_TARGET ||
+           kind == PART_STATISTICS;
 }
 
 static bool read_part(struct call *call, struct bytes reply, struct query_part *part)
@@ -201,6 +211,7 @@ static const char *why_not_merged(const struct coordination *coordination)
         if (parts[i].kind == PART_NOT_TARGET || has_passed_on) return error_slot_not_imported;
     }
     if (parts[0].kind == PART_NOT_OWNER) return error_index_differs;
+    if (parts[0].kind == PART_STATISTICS && coordination->has_counted) return error_part_unreadable;
     return parts_agree(parts, coordination->part_count) ? NULL : error_index_differs;
 }
 
@@ -334,6 +345,13 @@ enum coordination_state coordination_step(struct coordination *coordination, str
         }
         const char *error = why_not_merged(coordination);
         if (error != NULL) return repeat_or_fail(coordination, call, error);
+        if (coordination->parts[0].kind == PART_STATISTICS) {
+            parts_merge_statistics(coordination->parts, coordination->part_count,
+                                   &coordination->statistics);
+            coordination->has_counted = true;
+            forget_parts(coordination);
+            continue;
+        }
         if (coordination->gather_count == 1 && ask_targets(coordination, call)) continue;
         if (query_part_kind(call) == PART_AGGREGATION) return merge_aggregation(coordination, call);
         (query_is_info(call) ? reply_info : reply_rows)(coordination, call);

@@ -18,6 +18,7 @@ struct shard_part {
     struct query_style style;
     struct part_page page;
     struct query_profile profile;
+    bool only_counts; /* the statistics, for PART_STATISTICS */
     bool is_imported; /* the slots belong to another shard, which moves their keys here */
     struct slot_set slots;
     struct slot_set loose_slots; /* of an aggregation: those that move key by key */
@@ -115,14 +116,16 @@ static bool has_same_moves(struct call *call, const struct shard_part *part)
 
 /* ---- The part ---- */
 
-static bool read_style(const struct call *call, struct query_style *style)
+static bool read_style(const struct call *call, struct shard_part *part)
 {
+    struct query_style *style = &part->style;
     int64_t dialect, flags;
     if (!number_parse(call_arg(call, 4), &flags)) return false;
     if (!number_parse(call_arg(call, 2), &dialect) || dialect < 0 || dialect > 4) return false;
     style->default_dialect = (unsigned)dialect;
     style->is_flat = flags & PART_IS_FLAT;
     style->is_profiled = flags & PART_IS_PROFILED;
+    part->only_counts = flags & PART_MAY_COUNT;
     return number_parse(call_arg(call, 3), &style->timeout_ms) && style->timeout_ms >= 0;
 }
 
@@ -153,7 +156,7 @@ static bool read_scope(struct call *call, const struct search_definition *defini
 /* False: the call is answered. */
 static bool begin(struct call *call, struct call *inner, struct shard_part *part)
 {
-    if (query_command_of(inner) == READS_NOTHING || !read_style(call, &part->style)) {
+    if (query_command_of(inner) == READS_NOTHING || !read_style(call, part)) {
         reply_syntax_error(call);
         return false;
     }
@@ -166,6 +169,8 @@ static bool begin(struct call *call, struct call *inner, struct shard_part *part
     profile_begin_slice(&part->profile);
     part->run = query_run_create(inner, entry, &part->style, part->slots.bits, &part->page);
     if (part->run == NULL) return false;
+    part->only_counts = part->only_counts && search_run_count_terms(part->run);
+    search_run_set_statistics(part->run, call_arg(call, 5));
     if (search_run_aggregation(part->run) != NULL) {
         bool has_moves = find_moving_slots(call, part, &part->loose_slots);
         aggregation_make_part(search_run_aggregation(part->run),
@@ -181,14 +186,18 @@ static void reply_result(struct call *inner, const struct shard_part *part)
     const struct catalog_entry *entry = search_run_entry(part->run);
     struct buffer moves = { 0 }, record = { 0 };
     write_moves(inner, part, &moves);
-    struct query_part head = { .kind = query_part_kind(inner),
+    struct query_part head = { .kind = part->only_counts ? PART_STATISTICS : query_part_kind(inner),
                                .digest = part_digest(catalog_definition(entry)),
                                .moves = buffer_bytes(&moves),
                                .profile = part->profile,
                                .page = part->page };
-    if (head.kind != PART_ROWS) stored_write(entry, INDEX_LOAD, &record);
+    if (head.kind == PART_AGGREGATION || head.kind == PART_INFO)
+        stored_write(entry, INDEX_LOAD, &record);
     head.record = buffer_bytes(&record);
-    if (head.kind == PART_AGGREGATION) {
+    if (head.kind == PART_STATISTICS) {
+        head.statistics = search_run_statistics(part->run);
+        reply_part(inner, &head);
+    } else if (head.kind == PART_AGGREGATION) {
         reply_aggregated_part(inner, search_run_aggregation(part->run), &head);
     } else if (head.kind == PART_INFO) {
         catalog_stats_read(entry, &head.stats);

@@ -80,14 +80,16 @@ struct shard_profiles coordination_profiles(const struct coordination *coordinat
 
 /* ---- part.c ----
  *
- *     FT._PART scope default-dialect timeout-ms flags command index [argument ...]
+ *     FT._PART scope default-dialect timeout-ms flags statistics command index [argument ...]
  *
  * The scope is one of two words, or a struct slot_set of slots that the shard imports. */
 
 #define PART_SCOPE_OWNED "owned" /* the slots that the shard has */
 #define PART_SCOPE_WHOLE "whole" /* the same, if the index has one owner */
-#define PART_ARGUMENTS   5       /* before the client's command */
-enum part_flag { PART_IS_FLAT = 1, PART_IS_PROFILED = 2 };
+#define PART_ARGUMENTS   6       /* before the client's command */
+/* With the last, a shard whose result depends on statistics answers with only its own. It is then
+ * asked again, with their sums. */
+enum part_flag { PART_IS_FLAT = 1, PART_IS_PROFILED = 2, PART_MAY_COUNT = 4 };
 
 /* A part's `moves` are a list of these. */
 struct part_move {

@@ -108,8 +108,9 @@ const struct command node_search_rows[] = {
       .args = "index command(SEARCH|AGGREGATE) [LIMITED] QUERY=query [option...]",
       .complexity = "That of its query.", .is_ours = true,
       .summary = "Runs a query, and returns its result and where its time went." },
-    { .name = "ft._part", .run = ft_part, .arity = -7, .flags = CMD_READ | INTERNAL, OF_SEARCH,
-      .args = "scope dialect:integer timeout:integer flags:integer command index [argument...]",
+    { .name = "ft._part", .run = ft_part, .arity = -8, .flags = CMD_READ | INTERNAL, OF_SEARCH,
+      .args = "scope dialect:integer timeout:integer flags:integer statistics command index "
+              "[argument...]",
       .complexity = "That of its command.", .doc_flags = DOC_SYSTEM, .is_ours = true,
       .summary = "An internal command by which a shard gives its part of a query." },
     { .name = "ft._list", .run = ft_list, .arity = -1, .flags = CMD_READ, OF_SEARCH,

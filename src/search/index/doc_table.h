@@ -13,6 +13,7 @@
 #include "search/index/pair_tree.h"
 #include "search/index/varint.h"
 #include "search/points.h"
+#include "search/query/request.h"
 
 /* At one new id in every 3 microseconds, these last for 53 years. */
 #define DOC_ID_BITS 49
@@ -108,6 +109,12 @@ static inline uint64_t doc_table_hash(const struct doc_table *table, struct byte
 /* Finds the key's document, even if its slot was dropped. NULL if there is none. */
 struct search_doc *doc_table_find(const struct doc_table *table, uint64_t hash, struct bytes key);
 bool doc_table_is_live(const struct doc_table *table, const struct search_doc *doc);
+
+static inline struct doc_totals doc_table_totals(const struct doc_table *table)
+{
+    uint64_t count = table_count(table->by_key);
+    return (struct doc_totals){ count - table->dropped_count, table->length_sum, count };
+}
 
 struct doc_facts {
     struct bytes key;

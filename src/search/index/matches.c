@@ -47,7 +47,7 @@ void matches_init(struct search_matches *matches, struct search_index *index,
     matches->scope = *scope;
     matches->wanted_count = request->k;
     matches->scores_all = request->has_scores && !request->has_knn;
-    matches->formula = score_formula_of(request->scorer, &index->docs);
+    matches->formula = score_formula_of(request, &index->docs);
     doc_table_begin_snapshot(&index->docs, &matches->snapshot);
     index->last_scan_ms = MAX(index->last_scan_ms, scope->wall_ms);
     /* A scan of vectors is a snapshot too, so all of them begin now. */
@@ -141,7 +141,7 @@ static size_t fetch_by_iterators(struct search_matches *matches, int64_t *work)
         /* An iterator that cannot skip must not walk through the ids of long dead documents. */
         bool is_gap = root->next == id + 1 && id_trie_find(&docs->ids, id + 1) == NULL;
         id = is_gap ? id_trie_next(&docs->ids, id + 1) : root->next;
-    } while (id <= matches->snapshot.last_id && count<MATCH_BATCH_MAX && * work> 0);
+    } while (*work > 0 && id <= matches->snapshot.last_id && count < MATCH_BATCH_MAX);
     matches->id = id;
     return count;
 }

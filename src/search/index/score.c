@@ -33,7 +33,7 @@ struct search_scores *scores_create(const struct search_plan *plan,
     *scores = (struct search_scores){ .formula = *formula, .demand = plan->root->estimate };
     plan_init(&scores->plan, plan->context.index, plan->context.snapshot, plan->request,
               plan->vector_scans);
-    scores->root = score_clause_create_root(&scores->plan);
+    scores->root = score_clause_create(&scores->plan, plan->request->query);
     enum score_kind kind = scores->root->kind;
     scores->uses_positions =
         score_uses_distance(formula) && (kind == SCORE_ALL_OF || kind == SCORE_ANY_OF);
@@ -74,11 +74,22 @@ static inline double weight_of(const struct score_clause *clause)
 
 /* ---- Terms ---- */
 
-/* False: the work is used up. Most words of an affix are in no match, and never need their own. */
-static bool find_idf(struct search_scores *scores, struct term_group group, double *idf)
+/* False: the work is used up. Most words of an affix are in no match, and never need their own.
+ * Such a word is taken to be as common on the other shards as it is here. */
+static bool find_idf(struct search_scores *scores, const struct score_clause *clause,
+                     struct term_group group, double *idf)
 {
+    const struct search_statistics *statistics = scores->plan.request->statistics;
+    const struct score_formula *formula = &scores->formula;
+    if (statistics != NULL && clause->node->match == MATCH_EXACT) {
+        enum term_role role =
+            clause->kind == SCORE_TERM ? score_clause_role(clause) : TERM_STEM_GROUP;
+        *idf = score_idf(formula, (double)statistics->doc_counts[clause->node->term_number][role]);
+        return true;
+    }
     if (!doc_frequency_step(&scores->frequency, &scores->plan.context, group)) return false;
-    *idf = score_idf(&scores->formula, scores->frequency.result);
+    double scale = formula->doc_count / MAX(formula->own_doc_count, 1);
+    *idf = score_idf(formula, scores->frequency.result * scale);
     return true;
 }
 
@@ -131,7 +142,7 @@ static enum iterator_answer ask_term(struct search_scores *scores, struct score_
     }
     bool has_share = term->found_count > 0 && term->is_own_term;
     if (has_share && isnan(term->idf) &&
-        !find_idf(scores, (struct term_group){ &cursor->postings, 1, NULL }, &term->idf))
+        !find_idf(scores, term, (struct term_group){ &cursor->postings, 1, NULL }, &term->idf))
         return ANSWER_OPEN;
     term->next = cursor->posting.id;
     term->sum = has_share ? share_of_term(scores, term) : 0;
@@ -142,7 +153,7 @@ static enum iterator_answer ask_term(struct search_scores *scores, struct score_
 static bool add_stem(struct search_scores *scores, struct score_clause *word)
 {
     struct score_stem *stem = word->stem;
-    if (isnan(stem->idf) && !find_idf(scores, stem->words, &stem->idf)) return false;
+    if (isnan(stem->idf) && !find_idf(scores, word, stem->words, &stem->idf)) return false;
     add_share(word, score_term(&scores->formula, stem->idf, stem->frequency, scores->size),
               takes_best(scores, word));
     return true;

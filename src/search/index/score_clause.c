@@ -31,9 +31,9 @@ static struct score_clause *create(struct search_plan *plan, enum score_kind kin
     return clause;
 }
 
-struct score_clause *score_clause_create_root(struct search_plan *plan)
+struct score_clause *score_clause_create(struct search_plan *plan, const struct query_node *node)
 {
-    struct score_clause *root = create(plan, kind_of(plan->request->query), plan->request->query);
+    struct score_clause *root = create(plan, kind_of(node), node);
     root->is_implied = true;
     return root;
 }
@@ -106,6 +106,13 @@ static enum plan_state add_terms(struct search_plan *plan, struct score_clause *
         if (*plan->context.work <= 0) return PLAN_MORE;
     }
     return PLAN_DONE;
+}
+
+enum term_role score_clause_role(const struct score_clause *term)
+{
+    ensure(term->is_own_term);
+    struct bytes text = term_text(term_of_postings(term->iterator->term.cursor.postings));
+    return bytes_equal(text, term->node->text) ? TERM_TEXT : TERM_STEM;
 }
 
 /* ---- The other clauses ---- */

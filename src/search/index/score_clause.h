@@ -56,7 +56,10 @@ struct score_clause {
     double sum;              /* its share; at first, a term's frequency */
 };
 
-struct score_clause *score_clause_create_root(struct search_plan *plan);
+/* Makes the root of a tree. */
+struct score_clause *score_clause_create(struct search_plan *plan, const struct query_node *node);
+/* Of a term that has a share of its own in an exact word or tag. */
+enum term_role score_clause_role(const struct score_clause *term);
 /* Gives the clause its iterator and its children, which are not planned yet. */
 enum plan_state score_clause_plan(struct search_plan *plan, struct score_clause *clause);
 

@@ -11,18 +11,22 @@
 #define BM25_K1 1.2
 #define BM25_B  0.5
 
-/* The scorer, and the statistics of the index when the scan began. */
+/* The scorer, and the statistics of the index when the scan began, or those of all shards. */
 struct score_formula {
     enum search_scorer scorer;
     double doc_count, mean_length;
+    double own_doc_count; /* of this shard */
 };
 
-static inline struct score_formula score_formula_of(enum search_scorer scorer,
+static inline struct score_formula score_formula_of(const struct search_request *request,
                                                     const struct doc_table *docs)
 {
-    uint64_t count = table_count(docs->by_key);
-    return (struct score_formula){ scorer, (double)(count - docs->dropped_count),
-                                   (double)docs->length_sum / (double)MAX(count, 1) };
+    struct doc_totals own = doc_table_totals(docs);
+    struct doc_totals all = request->statistics != NULL ? request->statistics->index : own;
+    /* Documents may have come since the shards were counted. */
+    return (struct score_formula){ request->scorer, (double)MAX(all.live_count, own.live_count),
+                                   (double)all.length_sum / (double)MAX(all.measured_count, 1),
+                                   (double)own.live_count };
 }
 
 /* The inverse document frequency of a term that so many documents have. An estimate may lie outside

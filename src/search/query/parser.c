@@ -113,6 +113,11 @@ struct query_node *parser_node(struct query_parser *parser, enum query_kind kind
     node->kind = kind;
     node->weight = 1;
     if (kind == QUERY_AND) node->proximity = parser->proximity;
+    if (kind == QUERY_WORD || kind == QUERY_TAG) {
+        node->earlier_term = parser->request->last_term;
+        node->term_number = node->earlier_term == NULL ? 0 : node->earlier_term->term_number + 1;
+        parser->request->last_term = node;
+    }
     return node;
 }
 

@@ -1,6 +1,7 @@
 /* The options of FT.SEARCH. They are read before the query, which depends on several of them. */
 #include "search/query/request.h"
 
+#include "base/ensure.h"
 #include "base/memory.h"
 #include "search/query/parser.h"
 #include <stdlib.h>
@@ -445,7 +446,7 @@ static bool is_ranked(const struct query_node *node)
 }
 
 /* A mere filter goes by key. Its scores would differ only by the lengths of texts that it does not
- * ask about, and by each shard's statistics. */
+ * ask about. */
 static void choose_default_order(struct request_reader *reader)
 {
     struct search_request *request = reader->parser.request;
@@ -577,5 +578,19 @@ void search_request_destroy(struct search_request *request)
 {
     if (request == NULL) return;
     parser_free_blocks(request->blocks);
+    memory_free(request->statistics);
     memory_free(request);
+}
+
+bool search_request_uses_statistics(const struct search_request *request)
+{
+    if (request->scorer == SCORER_DISMAX || request->scorer == SCORER_DOCSCORE) return false;
+    return request->has_scores || (request->order == ORDER_BY_SCORE && request->limit > 0);
+}
+
+void search_request_set_statistics(struct search_request *request, struct bytes statistics)
+{
+    ensure(request->statistics == NULL);
+    if (statistics.size != search_statistics_size(request)) return;
+    request->statistics = memcpy(memory_alloc(statistics.size), statistics.data, statistics.size);
 }

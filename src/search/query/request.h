@@ -66,6 +66,8 @@ struct query_node {
     struct query_proximity proximity; /* QUERY_AND */
     /* QUERY_WORD and QUERY_TAG: normalized as in the index. */
     struct bytes text;
+    uint32_t term_number;                  /* its place in struct search_statistics */
+    const struct query_node *earlier_term; /* the one with the number before, or NULL */
     enum term_match match;
     uint8_t edit_count; /* MATCH_FUZZY */
     /* QUERY_WORD: it also matches this among the stems, and among the words. Empty: no stems. */
@@ -122,6 +124,23 @@ struct search_summary {
     struct bytes separator;
 };
 
+struct doc_totals {
+    uint64_t live_count;
+    uint64_t length_sum, measured_count; /* the second is the number of documents in that sum */
+};
+
+/* What a word of a query can have a share for: its text, its stem as a word, and all words of that
+ * stem together. A tag has only the first. */
+enum term_role { TERM_TEXT, TERM_STEM, TERM_STEM_GROUP, TERM_ROLE_COUNT };
+
+/* What scores depend on beside their document. It has only uint64_t, so that a node can add those
+ * of several shards without knowing the query. An affix, pattern or fuzzy term has no counts here,
+ * since it stands for other words on each shard. */
+struct search_statistics {
+    struct doc_totals index;
+    uint64_t doc_counts[][TERM_ROLE_COUNT]; /* by term_number */
+};
+
 struct search_request {
     struct query_node *query; /* with KNN: its filter */
     bool has_knn;
@@ -136,7 +155,9 @@ struct search_request {
     bool is_descending;
     uint64_t offset, limit;
     enum search_scorer scorer;
-    bool has_scores; /* WITHSCORES */
+    bool has_scores;                      /* WITHSCORES */
+    const struct query_node *last_term;   /* of the words and tags, or NULL */
+    struct search_statistics *statistics; /* owned; of all shards. NULL: those of the index count */
 
     bool has_keys; /* INKEYS */
     struct bytes *keys;
@@ -154,6 +175,17 @@ struct search_request {
     size_t size;                  /* of its blocks */
     struct request_block *blocks; /* private: all that the request points to lies in these */
 };
+
+static inline size_t search_statistics_size(const struct search_request *request)
+{
+    size_t count = request->last_term == NULL ? 0 : request->last_term->term_number + 1;
+    return sizeof(struct search_statistics) + count * TERM_ROLE_COUNT * sizeof(uint64_t);
+}
+
+/* Whether the request's result depends on statistics. */
+bool search_request_uses_statistics(const struct search_request *request);
+/* Copies them. Those of another size are of another definition, and are ignored. */
+void search_request_set_statistics(struct search_request *request, struct bytes statistics);
 
 /* The values that a row has in a flat reply. */
 static inline size_t search_request_row_width(const struct search_request *request)

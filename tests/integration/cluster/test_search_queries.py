@@ -3,6 +3,7 @@ with all the keys, or an error."""
 import json
 import pathlib
 import random
+import re
 import signal
 import struct
 
@@ -156,18 +157,19 @@ class Shared(eirtest.TestCase):
     def test_a_client_cannot_ask_for_a_part(self):
         fill(self.proxy)
         for client in self.proxy, self.cluster.primary_of(0).client(), self.start_server().client():
-            self.assertIsInstance(client.ask("FT._PART", "owned", 2, 0, 1, "FT.SEARCH", "i", "*"),
-                                  Exception)
+            self.assertIsInstance(client.ask("FT._PART", "owned", 2, 0, 1, "", "FT.SEARCH", "i",
+                                             "*"), Exception)
 
     def replay(self, name, count):
-        """A case that needs all keys on one node, as for RENAME or for the statistics of scores,
-        runs in a pinned database."""
+        """A case that needs all keys on one node, as for RENAME or for the scores of an affix, runs
+        in a pinned database."""
         head, *cases = map(json.loads, (DATA / name).read_text().splitlines())
         spread_count, admins = 0, [node.client() for node in self.nodes]
         for case in cases:
             steps = head["data"].get(case.get("data"), []) + [step[0] for step in case["steps"]]
-            is_pinned = case["id"].startswith("score") or any(
-                words[0] in ONE_NODE or "LOCAL" in words for words in steps)
+            is_pinned = any(words[0] in ONE_NODE or "LOCAL" in words or
+                            "WITHSCORES" in words and re.search(r"\w[*%]", words[2])
+                            for words in steps)
             spread_count += not is_pinned
             database = proxies.PINNED if is_pinned else 0
             for admin in admins:

@@ -66,20 +66,37 @@ class Shards(eirtest.TestCase):
         with proxies.connect(cls.cluster.nodes[0]) as proxy:
             fill(proxy)
 
-    def test_scorers_without_statistics_give_the_answers_of_one_server(self):
+    def test_all_scorers_give_the_answers_of_one_server(self):
         alone = self.start_server()
         fill(alone.client())
         requests = [
             ("FT.SEARCH", "i", *query, "WITHSCORES", "SCORER", scorer, "LIMIT", *page)
-            for query in (("fox ~hen",), ("owl | den", "SORTBY", "n", "WITHSORTKEYS"),
+            for query in (("fox ~hen",), ('@title:foxes | "hen owl" | cat',), ("*",),
+                          ("owl | den", "SORTBY", "n", "WITHSORTKEYS"),
                           ("fox=>[KNN 12 @v $p]", *NEAR),
                           ("fox=>[KNN 9 @v $p]", "SORTBY", "n", *NEAR))
-            for scorer in ("DISMAX", "DOCSCORE") for page in ((0, 10), (7, 6), (0, 100))]
+            for scorer in ("TFIDF", "TFIDF.DOCNORM", "BM25STD", "BM25", "DISMAX", "DOCSCORE")
+            for page in ((0, 10), (7, 6), (0, 100))]
+        requests += [("FT.SEARCH", "i", "foxes | den", "NOCONTENT"),
+                     ("FT.AGGREGATE", "i", "fox -owl", "ADDSCORES", "SCORER", "BM25STD",
+                      "LOAD", 1, "__key")]
         for protocol in 2, 3:
             wanted = alone.client(protocol=protocol).pipeline(requests)
             self.assertEqual(self.cluster.nodes[1].client(protocol=protocol).pipeline(requests),
                              wanted)
         self.assertGreater(len({row["score"] for row in wanted[2]["results"]}), 3)
+
+    def test_a_word_that_one_shard_alone_has_is_rare(self):
+        with proxies.connect(self.cluster.nodes[0]) as proxy:
+            proxy.call(*"FT.CREATE j PREFIX 1 j: SCHEMA t TEXT".split())
+            self.addCleanup(self.cluster.nodes[0].call, "FT.DROPINDEX", "j", "DD")
+            for key in [*("{a}%d" % i for i in range(5)), *("{b}%d" % i for i in range(20))]:
+                proxy.call("HSET", "j:" + key, "t", "kettle" if key < "{b}1" else "other")
+            proxy.call("HSET", "j:{c}", "t", "piano")
+            self.assertEqual(proxy.call("FT.SEARCH", "j", "kettle | piano", "SCORER", "BM25STD",
+                                        "NOCONTENT", "LIMIT", 0, 1), [7, b"j:{c}"])
+        info = self.cluster.nodes[0].client(protocol=3).call("FT.INFO", "j")
+        self.assertEqual(info["number_of_uses"], 1)
 
     def test_pages_are_cut_from_one_order_by_the_scores_of_all_shards(self):
         client = self.cluster.nodes[2].client()

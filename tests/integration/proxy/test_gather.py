@@ -271,7 +271,7 @@ class Trust(GatherCase, encrypted.EncryptedCase):
 
     def test_no_client_can_send_a_part(self):
         node = self.form(3, 1).nodes[0]
-        part = ("FT._PART", "", 2, 0, 0, *TAG)
+        part = ("FT._PART", "", 2, 0, 0, "", *TAG)
         self.assert_error(node.client().ask(*part), "ERR", "only for the nodes")
         self.assert_error(proxies.connect(node).ask(*part), "ERR", "not available on proxy-port")
 

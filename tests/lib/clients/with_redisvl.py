@@ -13,7 +13,6 @@ from redisvl.utils.vectorize import CustomVectorizer
 
 JOB, URL = sys.argv[1], "redis://127.0.0.1:" + sys.argv[2]
 AXES = ("tea", "coffee", "milk", "sugar", "ice", "lemon", "honey")
-# Each text is repeated, so that all shards have about the same statistics.
 DRINKS = ["tea", "tea milk", "tea milk sugar", "coffee ice", "coffee", "lemon honey"]
 COPIES = 30
 STOP = {"stopwords": ["with"]}

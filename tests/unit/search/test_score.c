@@ -2,7 +2,7 @@
  * in tiny slices, and between those, keys are written and deleted, and the index is tidied. */
 #include "base/digest.h"
 #include "base/memory.h"
-#include "search/index/scan.h"
+#include "search/index/term_counts.h"
 #include "spoken.h"
 #include "types/hash.h"
 #include <math.h>
@@ -381,6 +381,16 @@ static void print_clause(int depth)
     if (below(5) == 0) buffer_printf(&text, "=>{$weight:%g}", below(7) / 2.0);
 }
 
+/* As the only shard of a cluster would. */
+static void count_terms(void)
+{
+    struct term_counts *counts = term_counts_create(the_index, request);
+    while (!term_counts_step(counts, &(int64_t){ 1 + below(20) })) {}
+    search_request_set_statistics(request, term_counts_result(counts));
+    ck_assert(request->statistics != NULL);
+    term_counts_destroy(counts);
+}
+
 static void begin_scan(struct bytes query, const char *options)
 {
     end_scan();
@@ -390,6 +400,7 @@ static void begin_scan(struct bytes query, const char *options)
     spoken_add(&spoken, bytes_text(options));
     request = search_request_create(definition, spoken.argv, spoken.argc, false, &error);
     ck_assert_msg(request != NULL, "%s", error.text);
+    if (below(2) == 0) count_terms();
     scan = search_scan_create(the_index, request, &(struct search_scope){ keyspace, 0, 1000 });
 }
 
