@@ -281,7 +281,7 @@ bool reducer_finish(const struct reducer *reducer, union reducer_state *state,
         count_bytes(search, numbers);
         *work -= 10 + (int64_t)numbers.size / 16;
         if (search->record_at == state->list.count) end_pass(search, reducer->share);
-    } while (search->found_size<DATUM_NUMBER_SIZE && * work> 0);
+    } while (*work > 0 && search->found_size < DATUM_NUMBER_SIZE);
     if (search->found_size < DATUM_NUMBER_SIZE) return false;
     state->quantile = datum_unpack_number(search->found);
     search->found_size = 0;

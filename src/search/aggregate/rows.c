@@ -163,7 +163,7 @@ void records_offer(struct record_list *list, struct row_arena *arena, uint64_t c
 bool records_sort(struct record_list *list, size_t *sorted_count, struct workspace *space,
                   int64_t *work)
 {
-    while (*sorted_count<list->count && * work> 0) {
+    while (*work > 0 && *sorted_count < list->count) {
         size_t last = list->count - ++*sorted_count;
         struct row_record *top = list->records[0];
         replace_top(list->records, last, list->records[last], space);

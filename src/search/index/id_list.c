@@ -119,7 +119,7 @@ bool id_list_sort(struct id_list *list, int64_t *work)
         pass_over(list, list->at + count);
         *work -= 1 + (int64_t)count / 4;
         if (list->at == list->count) finish_pass(list);
-    } while (list->shift<bits && * work> 0);
+    } while (*work > 0 && list->shift < bits);
     return list->shift >= bits;
 }
 

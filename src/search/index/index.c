@@ -409,7 +409,7 @@ bool search_index_has_graph_work(const struct search_index *index, struct graph_
 void search_index_build_graphs(struct search_index *index, struct graph_policy policy,
                                int64_t *work)
 {
-    for (size_t i = 0; i<index->field_count && * work> 0; i++) {
+    for (size_t i = 0; *work > 0 && i < index->field_count; i++) {
         index->graph_field = (index->graph_field + 1) % index->field_count;
         struct vector_store *store = index->fields[index->graph_field].vectors;
         if (store != NULL) vector_store_build(store, policy, work);

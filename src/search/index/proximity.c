@@ -5,11 +5,6 @@
  * cursor goes back, and no positions are copied. */
 #include "search/index/proximity.h"
 
-static bool is_below(struct posting a, struct posting b)
-{
-    return a.id < b.id || (a.id == b.id && a.place < b.place);
-}
-
 static struct posting posting_of(const struct search_iterator *term)
 {
     return term->term.cursor.posting;
@@ -26,9 +21,10 @@ static void sink_first_term(struct search_iterator *operand, int64_t *work)
     struct search_iterator **heap = operand->group.children, *sinking = heap[0];
     size_t at = 0, count = operand->group.count;
     for (size_t child; (child = 2 * at + 1) < count; at = child, --*work) {
-        if (child + 1 < count && is_below(posting_of(heap[child + 1]), posting_of(heap[child])))
+        if (child + 1 < count &&
+            posting_is_below(posting_of(heap[child + 1]), posting_of(heap[child])))
             child++;
-        if (!is_below(posting_of(heap[child]), posting_of(sinking))) break;
+        if (!posting_is_below(posting_of(heap[child]), posting_of(sinking))) break;
         heap[at] = heap[child];
     }
     heap[at] = sinking;
@@ -43,7 +39,7 @@ static bool seek_operand(struct iterator_context *context, struct search_iterato
     for (bool has_moved = false;; has_moved = true) {
         struct search_iterator *term = operand->group.children[0];
         struct posting found = posting_of(term);
-        if (!is_below(found, target)) {
+        if (!posting_is_below(found, target)) {
             if (found.id != id || iterator_is_in_fields(context, term->term.fields, found.place))
                 return true;
             target.place = found.place + 1;

@@ -110,6 +110,7 @@ static void expand(struct graph_search *search, uint32_t node, int64_t *work)
     const struct vector_code *codes[GRAPH_LINKS_MAX];
     size_t size = MIN(graph->space.size, PREFETCH_SIZE), lead = PREFETCH_SIZE / size;
     for (size_t i = 0; i < count; i++) {
+        /* NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): `count` grows by at most 1 above */
         codes[i] = node_code(graph, fresh[i]);
         if (i < lead) prefetch(codes[i], size);
     }

@@ -113,7 +113,8 @@ static int compare_ids(const void *a, const void *b)
 static bool has_passed(const struct vector_scan *scan, double bound)
 {
     size_t width = scan->range.width;
-    return scan->hit_count == width && scan->hits[width / 2].distance_min > bound;
+    return scan->hits != NULL && scan->hit_count == width &&
+           scan->hits[width / 2].distance_min > bound;
 }
 
 static bool list_candidates(struct vector_scan *scan, double radius, int64_t *work)

@@ -46,7 +46,8 @@ static void sum_tile(const float *query, const float *const *vectors, size_t dim
         c += is_l2 ? (q - y) * (q - y) : q * y;
         d += is_l2 ? (q - z) * (q - z) : q * z;
     }
-    const float_lanes lanes[TILE] = { a, b, c, d };
+    float lanes[TILE][4];
+    memcpy(lanes, (const float_lanes[TILE]){ a, b, c, d }, sizeof(lanes));
     for (size_t i = 0; i < TILE; i++) {
         sums[i] = lanes[i][0] + lanes[i][1] + lanes[i][2] + lanes[i][3];
         for (size_t j = at; j < dimension; j++) {

@@ -179,8 +179,8 @@ static double index_mb(struct vector_entrant *entrant)
 static bool build(struct vector_entrant *entrant, bool times_pings, bool times_start)
 {
     struct vector_trial *trial = &entrant->trial;
-    fprintf(stderr, "%s: loading and indexing %zu vectors\n", trial->search.contestant->label,
-            trial->set->base.count);
+    fprintf(stderr, "%s: loading and indexing %llu vectors\n", trial->search.contestant->label,
+            (unsigned long long)trial->search.key_count);
     if (!search_trial_order(&trial->search, "FT._LIST", 0)) return false; /* has it search? */
     if (!vector_trial_load(trial)) return false;
     if (times_pings && !search_trial_ping_during(&trial->search, save, &entrant->during_save))
