@@ -52,6 +52,7 @@ static int below(int limit)
 
 static void set_up(void)
 {
+    prng_init(&prng, 1);
     definition = spoken_define(BYTES(SCHEMA), &error);
     keyspace = keyspace_create(
         &(struct keyspace_options){ .database_count = 1, .values = value_rules_preset });
