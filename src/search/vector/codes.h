@@ -48,10 +48,14 @@ static inline float code_gap(const struct code_space *space, const struct vector
     return a->square + b->square - 2 * a->scale * b->scale * product;
 }
 
-static inline bool code_gap_is_trusted(const struct vector_code *a, const struct vector_code *b,
-                                       float gap)
+/* An estimate's error grows with the gap. By IP that can exceed the whole product, if one vector is
+ * much longer than the other. The offsets tell the lengths. */
+static inline bool code_gap_is_trusted(const struct code_space *space, const struct vector_code *a,
+                                       const struct vector_code *b, float gap)
 {
-    return gap > CODE_TRUST_SQUARED * (a->error + b->error);
+    float error = CODE_TRUST_SQUARED * (a->error + b->error);
+    return gap > error && (space->vectors.metric != METRIC_IP ||
+                           gap * error < (1 - 2 * a->offset) * (1 - 2 * b->offset));
 }
 
 /* The estimate of what vector_distance would return. */

@@ -55,7 +55,8 @@ float graph_distance(const struct vector_graph *graph, uint32_t a, uint32_t b, i
     float estimate = code_distance(&graph->space, first, second, gap);
     *work -= code_work(graph);
     struct vector vector;
-    if (code_gap_is_trusted(first, second, gap) || !node_find_vector(graph, a, &vector))
+    if (code_gap_is_trusted(&graph->space, first, second, gap) ||
+        !node_find_vector(graph, a, &vector))
         return estimate;
     return true_distance(graph, vector, b, estimate, work);
 }
@@ -66,7 +67,7 @@ static inline float measure(const struct graph_search *search, uint32_t node,
     const struct code_space *space = &search->graph->space;
     float gap = code_gap(space, search->code, code);
     float estimate = code_distance(space, search->code, code, gap);
-    if (code_gap_is_trusted(search->code, code, gap)) return estimate;
+    if (code_gap_is_trusted(space, search->code, code, gap)) return estimate;
     return true_distance(search->graph, search->vector, node, estimate, work);
 }
 

@@ -359,6 +359,19 @@ TEST(tight_clusters_far_apart_keep_their_recall)
     ck_assert_double_ge(recall_of("*", "EF_RUNTIME 100 " BY_GRAPH), 0.95);
 }
 
+/* The error of a long vector's code exceeds its whole product with a short query. */
+TEST(vectors_of_very_different_lengths_keep_their_recall_by_ip)
+{
+    start_with("IP", "");
+    for (int key = 0; key < 3000; key++) {
+        struct point point = random_point();
+        for (size_t i = 0; key % 50 == 0 && i < DIMENSION; i++) point.at[i] *= 1000;
+        put(key, 1, &point);
+    }
+    settle();
+    ck_assert_double_ge(graph_recall(), 0.97);
+}
+
 TEST(a_full_node_builds_no_graph_and_answers_exactly)
 {
     start();
