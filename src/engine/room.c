@@ -98,10 +98,20 @@ void room_check(struct engine *engine)
 }
 
 /* During a pause, `is_lacking` is false whatever the policy. */
-bool engine_lacks_room(const struct engine *engine, size_t slack)
+static bool has_firm_limit(const struct engine *engine)
 {
     if (engine->settings.memory_max == 0 || !obeys_limit(engine)) return false;
-    return (engine->room.is_lacking || !engine->settings.may_evict) && memory_over(engine) > slack;
+    return engine->room.is_lacking || !engine->settings.may_evict;
+}
+
+bool engine_lacks_room(const struct engine *engine, size_t slack)
+{
+    return has_firm_limit(engine) && memory_over(engine) > slack;
+}
+
+bool engine_is_nearly_full(const struct engine *engine, size_t reserve)
+{
+    return has_firm_limit(engine) && memory_lasting() + reserve > engine->settings.memory_max;
 }
 
 void engine_evict_excess(struct engine *engine, struct engine_clock clock)

@@ -130,6 +130,10 @@ static void on_swapped(void *context, uint32_t first, uint32_t second)
         if (entry->db != first && entry->db != second) continue;
         runs_abandon(entry, error_replaced);
         entry->db = entry->db == first ? second : first;
+        /* The cache file knows a graph by its database. */
+        struct search_index_stats stats;
+        search_index_stats_read(entry->derived->index, &stats);
+        catalog->discarded.change_count += stats.graphs.node_count;
     }
     prefixes_fini(&catalog->prefixes);
 }

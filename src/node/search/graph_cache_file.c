@@ -28,6 +28,9 @@
 #define CHANGING_REST_FACTOR 64
 #define RETRY_MS             60000
 
+/* Graphs leave this part of maxmemory to writes, or deleting keys would not end the OOM errors. */
+#define RESERVE_SHARE 20
+
 /* The reading or writing of one file. It is the same job for each piece. */
 struct cache_transfer {
     struct node_job job;
@@ -299,7 +302,8 @@ static enum graph_mode mode_of(const struct node *node)
     const struct graph_cache_file *cache = cache_of(node);
     /* A graph that was begun now would keep the one in the file from being taken. */
     if (cache->is_holding || !node->has_begun || node_is_loading(node)) return GRAPHS_HOLD;
-    return engine_lacks_room(node->engine, 0) ? GRAPHS_SHRINK : GRAPHS_GROW;
+    size_t reserve = (size_t)node->config->maxmemory_bytes / RESERVE_SHARE;
+    return engine_is_nearly_full(node->engine, reserve) ? GRAPHS_SHRINK : GRAPHS_GROW;
 }
 
 static void cache_turn(struct node *node)

@@ -210,6 +210,10 @@ size_t graph_search_take(const struct graph_search *search, struct graph_hit *hi
 {
     const struct vector_graph *graph = search->graph;
     if (search->version != graph->version) return 0;
+    /* Nothing has steered a search whose distances are all equal, as beyond the range of floats. */
+    if (search->count > 1 &&
+        near_distance(search->beam[0]) == near_distance(search->beam[search->count - 1]))
+        return 0;
     for (size_t i = 0; i < search->count; i++)
         __builtin_prefetch(node_facts(graph, near_number(search->beam[i])));
     size_t count = 0;

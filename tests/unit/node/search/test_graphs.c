@@ -1,5 +1,6 @@
 /* Queries by graphs, against the exact scan of a FLAT field with the same vectors: their recall
  * after each kind of change, their memory, and the cache file. */
+#include "base/memory.h"
 #include "lib/c/shell.h"
 #include "node/search/graph_cache_file.h"
 #include "node/search/search.h"
@@ -372,6 +373,46 @@ TEST(vectors_of_very_different_lengths_keep_their_recall_by_ip)
     ck_assert_double_ge(graph_recall(), 0.97);
 }
 
+/* As floats, all their distances are infinite, or all are 0. */
+TEST_LOOP(doubles_beyond_the_range_of_floats_are_scanned, 0, 2)
+{
+    start();
+    search_set_graph_minimum(shell.node, 100);
+    ask("FT.CREATE j SCHEMA w VECTOR HNSW 6 TYPE FLOAT64 DIM 12 DISTANCE_METRIC L2\r\n");
+    struct point points[400];
+    for (int key = 0; key < 400; key++) {
+        for (size_t i = 0; i < 12; i++) {
+            double element = prng_unit(&prng) * (_i == 0 ? 1e100 : 1e-100);
+            memcpy(&points[key].at[2 * i], &element, sizeof(element));
+        }
+        buffer_printf(&lines, "HSET k%d w", key);
+        append_point(&points[key]);
+    }
+    send_lines();
+    settle();
+    for (int key = 0; key < 400; key += 7) {
+        buffer_append_text(&lines, "FT.SEARCH j \"*=>[KNN 1 @w $p " BY_GRAPH "]\" NOCONTENT "
+                                   "DIALECT 2 PARAMS 2 p");
+        append_point(&points[key]);
+        ck_assert_int_eq(strtol(strstr(send_lines(), "\nk") + 2, NULL, 10), key);
+    }
+}
+
+TEST(a_graph_leaves_the_last_room_to_writes)
+{
+    start();
+    search_set_graph_minimum(shell.node, 100000);
+    put(0, 4000, NULL);
+    settle();
+    char line[64];
+    (void)snprintf(line, sizeof(line), "CONFIG SET maxmemory %zu\r\n", memory_lasting() / 96 * 100);
+    ck_assert_str_eq(ask(line), "+OK\r\n");
+    search_set_graph_minimum(shell.node, 100);
+    settle();
+    ck_assert_uint_eq(totals().node_count, 0);
+    ck_assert_str_eq(ask("SET a b\r\n"), "+OK\r\n");
+}
+
 TEST(a_full_node_builds_no_graph_and_answers_exactly)
 {
     start();
@@ -406,6 +447,17 @@ TEST(a_restart_takes_the_graph_from_the_file)
     ck_assert_uint_eq(totals().cached_count, 3000 + 2999);
     ck_assert_str_eq(ask("CONFIG RESETSTAT\r\n"), "+OK\r\n");
     ck_assert_uint_eq(totals().cached_count, 0);
+}
+
+TEST(the_file_follows_a_swap_of_databases)
+{
+    start();
+    put(0, 1500, NULL);
+    settle();
+    ck_assert_str_eq(ask("SWAPDB 0 1\r\n"), "+OK\r\n");
+    settle();
+    restart();
+    ck_assert_uint_eq(totals().cached_count, 1500);
 }
 
 TEST(an_old_file_serves_for_the_vectors_that_it_has)
