@@ -100,15 +100,16 @@ void room_check(struct engine *engine)
 /* During a pause, `is_lacking` is false whatever the policy. */
 static bool has_firm_limit(const struct engine *engine)
 {
-    if (engine->settings.memory_max == 0 || !obeys_limit(engine)) return false;
+    if (engine->settings.memory_max == 0) return false;
     return engine->room.is_lacking || !engine->settings.may_evict;
 }
 
 bool engine_lacks_room(const struct engine *engine, size_t slack)
 {
-    return has_firm_limit(engine) && memory_over(engine) > slack;
+    return has_firm_limit(engine) && obeys_limit(engine) && memory_over(engine) > slack;
 }
 
+/* A replica or standby ignores the limit, but needs the room once it is promoted. */
 bool engine_is_nearly_full(const struct engine *engine, size_t reserve)
 {
     return has_firm_limit(engine) && memory_lasting() + reserve > engine->settings.memory_max;

@@ -8,7 +8,7 @@
  */
 bool engine_lacks_room(const struct engine *engine, size_t slack);
 
-/* The same, but it is enough that less than `reserve` bytes are left. */
+/* The same in any role, and it is enough that less than `reserve` bytes are left. */
 bool engine_is_nearly_full(const struct engine *engine, size_t reserve);
 
 /* Evicts keys until memory is within maxmemory, as far as the policy allows. It has no time limit,

@@ -124,6 +124,13 @@ static void choose_from_beam(struct vector_graph *graph, int64_t *work)
         near_node near = near_make(near_distance(search->beam[i]), node);
         count = graph_choose(graph, &near, 1, chosen, count, graph->m, work);
     }
+    /* The first nodes of a distant cluster would each choose one neighbour, which a descent can
+     * miss. So upper levels fill their lists (the paper's keepPrunedConnections). */
+    for (size_t i = 0; search->level > 0 && i < search->count && count < graph->m; i++) {
+        uint32_t node = node_resolve(graph, near_number(search->beam[i]));
+        if (node != NODE_NONE && node != graph->linking.node && !links_have(chosen, count, node))
+            chosen[count++] = node;
+    }
 }
 
 /* True: the search has chosen the neighbours of all levels. */

@@ -360,6 +360,24 @@ TEST(tight_clusters_far_apart_keep_their_recall)
     ck_assert_double_ge(recall_of("*", "EF_RUNTIME 100 " BY_GRAPH), 0.95);
 }
 
+/* Few nodes of the first cluster lead to the second one, and the descent has to find one of them.
+ */
+TEST_LOOP(a_distant_cluster_that_comes_later_is_found, 40, 46)
+{
+    start();
+    prng_init(&prng, (uint64_t)_i);
+    memset(centers, 0, sizeof(centers));
+    put(0, 4000, NULL);
+    settle();
+    for (size_t at = 0; at < DIMENSION; at++) {
+        float shift = (float)prng_unit(&prng) * 600 - 300;
+        for (size_t i = 0; i < CLUSTER_COUNT; i++) centers[i][at] += shift;
+    }
+    put(4000, 500, NULL);
+    settle();
+    ck_assert_double_ge(recall_of("*", BY_GRAPH), 0.6);
+}
+
 /* The error of a long vector's code exceeds its whole product with a short query. */
 TEST(vectors_of_very_different_lengths_keep_their_recall_by_ip)
 {
@@ -398,19 +416,21 @@ TEST_LOOP(doubles_beyond_the_range_of_floats_are_scanned, 0, 2)
     }
 }
 
-TEST(a_graph_leaves_the_last_room_to_writes)
+/* A replica ignores maxmemory, but needs that room once it is promoted. */
+TEST_LOOP(a_graph_leaves_the_last_room_to_writes, 0, 2)
 {
     start();
     search_set_graph_minimum(shell.node, 100000);
     put(0, 4000, NULL);
     settle();
+    if (_i == 1) ck_assert_str_eq(ask("REPLICAOF 127.0.0.1 1\r\n"), "+OK\r\n");
     char line[64];
     (void)snprintf(line, sizeof(line), "CONFIG SET maxmemory %zu\r\n", memory_lasting() / 96 * 100);
     ck_assert_str_eq(ask(line), "+OK\r\n");
     search_set_graph_minimum(shell.node, 100);
     settle();
     ck_assert_uint_eq(totals().node_count, 0);
-    ck_assert_str_eq(ask("SET a b\r\n"), "+OK\r\n");
+    ck_assert_str_eq(ask("REPLICAOF NO ONE\r\nSET a b\r\n"), "+OK\r\n+OK\r\n");
 }
 
 TEST(a_full_node_builds_no_graph_and_answers_exactly)
