@@ -3,6 +3,7 @@
  * A client chooses an index's name, so INFO shows only sums. FT.INFO has the rest. */
 #include "admin/info.h"
 
+#include "node/search/cursors.h"
 #include "node/search/graph_cache_file.h"
 #include "node/search/search.h"
 #include "search/catalog.h"
@@ -78,6 +79,10 @@ void info_search(struct node *node, struct info_sink *sink)
           COUNTER("eir_search_queries_total", "Queries of all indexes") },
         { "eir_search_failures", INT(stats.failure_count),
           COUNTER("eir_search_failures_total", "Times that any index could not take a key") },
+        { "eir_search_cursors", INT(cursors_stats(node).count),
+          GAUGE("eir_search_cursors", "Open cursors of FT.AGGREGATE") },
+        { "eir_search_aggregation_bytes", INT(cursors_stats(node).bytes),
+          GAUGE("eir_search_aggregation_bytes", "Memory of running aggregations and of cursors") },
         { "eir_search_vectors_unlinked", INT(stats.index.graphs.unlinked_count),
           GAUGE("eir_search_vectors_unlinked",
                 "Vectors of HNSW fields that are not in a graph, and that queries scan") },

@@ -80,9 +80,9 @@ static struct search_cursor *find_by_id(struct search_cursors *cursors, uint64_t
     return NULL;
 }
 
-static uint64_t id_of_index(const struct call *call, struct bytes name)
+static uint64_t id_of_index(const struct node *node, uint32_t db, struct bytes name)
 {
-    const struct catalog_entry *entry = index_find(call, name);
+    const struct catalog_entry *entry = catalog_find(node->catalog, db, name);
     return entry != NULL ? catalog_id(entry) : 0;
 }
 
@@ -110,8 +110,8 @@ static struct search_cursor *cursor_create(struct call *call, struct aggregation
                                       .count = aggregation_pipeline(aggregation)->cursor_count,
                                       .arena.space = aggregation_workspace(aggregation),
                                       .db = (uint32_t)call->session->db,
-                                      .index_id = id_of_index(call, definition->name),
                                       .was_replica = node_is_replica(node_of(call)) };
+    cursor->index_id = id_of_index(node_of(call), cursor->db, definition->name);
     while (cursor->id == 0 || find_by_id(cursors, cursor->id) != NULL)
         cursor->id = draw(call) >> (64 - ID_BITS);
     list_append(&cursors->open, &cursor->link);
@@ -169,11 +169,12 @@ void cursors_reply(struct call *call, struct aggregation *aggregation,
 /* ---- FT.CURSOR ---- */
 
 /* A node that has changed its role, or has lost or replaced the index, may have other data. */
-static bool has_ended(const struct call *call, const struct search_cursor *cursor)
+static bool has_ended(const struct node *node, const struct search_cursor *cursor)
 {
-    if (call->now_ms > cursor->expiry_ms) return true;
-    if (cursor->was_replica != node_is_replica(node_of(call))) return true;
-    return cursor->index_id != 0 && cursor->index_id != id_of_index(call, cursor->index.name);
+    if (node->clock.now_ms > cursor->expiry_ms) return true;
+    if (cursor->was_replica != node_is_replica(node)) return true;
+    return cursor->index_id != 0 &&
+           cursor->index_id != id_of_index(node, cursor->db, cursor->index.name);
 }
 
 static bool belongs_to(const struct call *call, const struct search_cursor *cursor)
@@ -182,7 +183,8 @@ static bool belongs_to(const struct call *call, const struct search_cursor *curs
     if (cursor->db != (uint32_t)call->session->db || !bytes_equal(cursor->user, user_of(call)))
         return false;
     return bytes_equal(name, cursor->name) || bytes_equal(name, cursor->index.name) ||
-           (cursor->index_id != 0 && cursor->index_id == id_of_index(call, name));
+           (cursor->index_id != 0 &&
+            cursor->index_id == id_of_index(node_of(call), cursor->db, name));
 }
 
 /* Another user's cursor looks like none. NULL: the call is answered. */
@@ -196,7 +198,7 @@ static struct search_cursor *find_cursor(struct call *call, const char *missing)
     }
     struct search_cursor *cursor = find_by_id(cursors, id);
     if (cursor != NULL && belongs_to(call, cursor)) {
-        if (!has_ended(call, cursor)) return cursor;
+        if (!has_ended(node_of(call), cursor)) return cursor;
         cursor_destroy(cursors, cursor);
     }
     reply_error(call, missing);
@@ -247,22 +249,25 @@ static void cursors_init(struct node *node)
     list_init(&cursors_of(node)->open);
 }
 
-static void end_cursors_before(struct search_cursors *cursors, time_ms now_ms)
-{
-    LIST_EACH(&cursors->open, struct search_cursor, cursor, link)
-    {
-        if (cursor->expiry_ms < now_ms) cursor_destroy(cursors, cursor);
-    }
-}
-
 static void cursors_cron(struct node *node)
 {
-    end_cursors_before(cursors_of(node), node->clock.now_ms);
+    LIST_EACH(&cursors_of(node)->open, struct search_cursor, cursor, link)
+    {
+        if (has_ended(node, cursor)) cursor_destroy(cursors_of(node), cursor);
+    }
 }
 
 static void cursors_fini(struct node *node)
 {
-    end_cursors_before(cursors_of(node), TIME_NEVER);
+    LIST_EACH(&cursors_of(node)->open, struct search_cursor, cursor, link)
+    {
+        cursor_destroy(cursors_of(node), cursor);
+    }
+}
+
+struct cursors_stats cursors_stats(const struct node *node)
+{
+    return (struct cursors_stats){ cursors_of(node)->count, cursors_of(node)->quota.bytes };
 }
 
 const struct service search_cursors_service = {

@@ -18,6 +18,13 @@ struct aggregation *cursors_create_aggregation(struct call *call,
 void cursors_reply(struct call *call, struct aggregation *aggregation,
                    const struct search_definition *definition, bool is_flat);
 
+struct cursors_stats {
+    size_t count;
+    size_t bytes; /* with those of the aggregations that are running */
+};
+
+struct cursors_stats cursors_stats(const struct node *node);
+
 void ft_cursor_read(struct call *call);
 void ft_cursor_del(struct call *call);
 void ft_cursor_help(struct call *call);

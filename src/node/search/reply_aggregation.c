@@ -20,14 +20,21 @@ static size_t write_elements(struct call *call, struct datum list)
 
 /* Returns how many pairs it has written. */
 static size_t write_column(struct call *call, const struct pipeline_column *column,
-                           struct datum value)
+                           struct datum value, size_t *value_count)
 {
+    ++*value_count;
     if (value.kind == DATUM_MISSING) return 0;
-    if (value.kind == DATUM_FIELDS) return write_elements(call, value) / 2;
+    if (value.kind == DATUM_FIELDS) {
+        size_t count = write_elements(call, value) / 2;
+        *value_count += count;
+        return count;
+    }
     reply_bytes(call, column->name);
     if (value.kind == DATUM_LIST) {
         struct output_mark mark = resp_begin(call->writer);
-        resp_end_array(call->writer, mark, write_elements(call, value));
+        size_t count = write_elements(call, value);
+        resp_end_array(call->writer, mark, count);
+        *value_count += count;
     } else if (value.kind == DATUM_NULL) {
         reply_null(call);
     } else {
@@ -37,7 +44,7 @@ static size_t write_column(struct call *call, const struct pipeline_column *colu
 }
 
 static void write_row(struct call *call, const struct aggregate_pipeline *pipeline,
-                      const struct datum *values, bool is_flat)
+                      const struct datum *values, bool is_flat, size_t *value_count)
 {
     if (!is_flat) {
         reply_map(call, 2);
@@ -46,7 +53,8 @@ static void write_row(struct call *call, const struct aggregate_pipeline *pipeli
     struct output_mark mark = resp_begin(call->writer);
     size_t count = 0;
     for (size_t i = 0; i < pipeline->column_count; i++)
-        count += write_column(call, &pipeline->columns[i], values[pipeline->columns[i].slot]);
+        count += write_column(call, &pipeline->columns[i], values[pipeline->columns[i].slot],
+                              value_count);
     if (is_flat) {
         resp_end_array(call->writer, mark, 2 * count);
         return;
@@ -62,13 +70,16 @@ bool reply_aggregated_rows(struct call *call, struct aggregation *aggregation, s
 {
     struct output *output = call->writer->output;
     struct output_mark start = output_mark(output);
-    size_t output_max = count <= SEARCH_ROWS_MAX ? output->size + reply_size_max(call) : 0;
+    size_t output_max = output->size + reply_size_max(call), value_count = 0;
+    bool fits = count <= SEARCH_ROWS_MAX;
     reply_page_head(call, is_flat, aggregation_total(aggregation), count, 1);
-    for (size_t i = 0; i < count && output->size <= output_max; i++)
+    for (size_t i = 0; i < count && fits; i++) {
         write_row(call, aggregation_pipeline(aggregation),
-                  aggregation_row_at(aggregation, first + i), is_flat);
+                  aggregation_row_at(aggregation, first + i), is_flat, &value_count);
+        fits = output->size <= output_max && value_count <= SEARCH_REPLY_VALUES_MAX;
+    }
     reply_page_tail(call, is_flat, aggregation_total(aggregation));
-    if (output->size <= output_max) return true;
+    if (fits) return true;
     output_rewind(output, start);
     reply_error(call, error_aggregation_reply_too_large);
     return false;

@@ -1,7 +1,8 @@
 /* The reply of FT.SEARCH: the total, and for each row its key and the values that were asked for.
  *
  * The reply is written in one step, so that each row still matches when it is read. Its size has a
- * limit, because RETURN can name one large value many times. */
+ * limit, because RETURN can name one large value many times. So has the number of its values,
+ * because a missing one takes time too. */
 #include "base/error_text.h"
 #include "base/number.h"
 #include "node/search/query.h"
@@ -15,6 +16,8 @@
 #define REPLY_SIZE_MIN MIB
 /* The work that each JSON path may take for each row, beside that of reading the document. */
 #define PATH_WORK 256
+/* So much work of a JSON path counts as one more value. */
+#define PATH_WORK_PER_VALUE 8
 
 enum column_kind { COLUMN_ABSENT, COLUMN_KEY, COLUMN_DISTANCE, COLUMN_FIELD, COLUMN_PATH };
 
@@ -41,6 +44,7 @@ struct result_page {
     size_t column_count;
 
     size_t output_max; /* the size of the output at which the reply is too large */
+    size_t value_count;
     int64_t path_work;
     const char *error;
     struct buffer text;
@@ -130,7 +134,9 @@ static void plan_columns(struct result_page *page)
 
 static bool goes_on(struct result_page *page)
 {
-    if (page->call->writer->output->size > page->output_max) page->error = error_reply_too_large;
+    if (page->call->writer->output->size > page->output_max ||
+        page->value_count > SEARCH_REPLY_VALUES_MAX)
+        page->error = error_reply_too_large;
     return page->error == NULL;
 }
 
@@ -207,6 +213,7 @@ static size_t write_path(struct result_page *page, const struct result_column *c
     enum json_fault fault =
         json_select(document, column->path, JSON_TO_READ, page->path_work, selection);
     page->path_work -= selection->work;
+    page->value_count += (size_t)selection->work / PATH_WORK_PER_VALUE;
     if (fault != JSON_OK) page->error = "ERR the JSON paths of RETURN take too much work";
     if (page->has_all_matches && selection->size > page->output_max)
         page->error = error_reply_too_large;
@@ -259,6 +266,7 @@ static size_t write_all_fields(struct result_page *page, const struct hash *hash
     struct hash_item item;
     size_t count = 0;
     while (hash_walk_next(hash, &walk, page->call->wall_ms, &item) && goes_on(page)) {
+        page->value_count++;
         if (is_column(page, item.field)) continue;
         count +=
             write_item(page, item.field, &item, highlighter_find(page->highlighter, item.field));
@@ -280,6 +288,7 @@ static void write_content(struct result_page *page, const struct search_row *row
                                                              entry, page->call->wall_ms);
         highlighter_set_language(page->highlighter, language);
     }
+    page->value_count += page->column_count;
     for (size_t i = 0; i < page->column_count && goes_on(page); i++)
         count += write_column(page, &page->columns[i], row, entry);
     if (page->has_all_fields) count += write_all_fields(page, entry_value(entry));

@@ -106,6 +106,23 @@ class Replies(eirtest.TestCase):
             "EVAL", "return redis.call('FT.SEARCH', 'i', '*', 'RETURN', #ARGV, unpack(ARGV))", 0,
             *(word for i in range(40) for word in ("large", "AS", i)))))
 
+    def test_a_reply_has_a_limit_on_its_values_even_if_they_are_missing(self):
+        client = self.start_server().client()
+        client.call(*CREATE)
+        client.call("FT.CREATE", "j", "ON", "JSON", "SCHEMA", "$.n", "AS", "n", "NUMERIC")
+        fill(client, 3000)
+        client.pipeline([("JSON.SET", "j:%d" % i, "$", json.dumps({"a": list(range(200))}))
+                         for i in range(3000)])
+        names = ["f%d" % i for i in range(1000)]
+        for command, index, keyword, words in (
+                ("FT.SEARCH", "i", "RETURN", names), ("FT.AGGREGATE", "i", "LOAD", names),
+                ("FT.SEARCH", "j", "RETURN", ["$." + name for name in names]),
+                ("FT.SEARCH", "j", "RETURN", ["$.." + name for name in names[:40]])):
+            request = (command, index, "*", keyword, len(words), *words, "LIMIT", 0)
+            with self.subTest(command=command, first=words[0]):
+                self.assertIn("reply would be too large", str(client.ask(*request, 3000))[:200])
+                self.assertEqual(client.call(*request, 10)[0], 3000)
+
     def test_cluster_clients_can_route_by_the_name_of_the_index(self):
         client = self.start_server().client(protocol=3)
         self.assertIn(b"search", [plain(each)[b"name"] for each in client.call("MODULE", "LIST")])

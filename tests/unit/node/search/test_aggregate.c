@@ -149,3 +149,15 @@ TEST(a_cursor_expires_after_its_idle_time_and_gives_its_memory_back)
     ck_assert_uint_eq(memory_waiting(MEMORY_INDEXES), before);
     ck_assert_str_eq(shell_ask(&shell, ASKER, read), "-Cursor not found\r\n");
 }
+
+TEST_LOOP(a_cursor_gives_its_memory_back_when_its_index_goes, 0, 2)
+{
+    SAY(ASKER, SORTS);
+    while (shell.heard[ASKER].size == 0) shell_turn(&shell, NULL);
+    ck_assert_ptr_nonnull(strstr(shell_ask(&shell, OTHER, "INFO search\r\n"), "_cursors:1\r\n"));
+    ck_assert_str_eq(shell_ask(&shell, OTHER, _i == 0 ? "FT.DROPINDEX i\r\n" : "FLUSHALL\r\n"),
+                     "+OK\r\n");
+    shell_pass(&shell, 500);
+    ck_assert_ptr_nonnull(strstr(shell_ask(&shell, OTHER, "INFO search\r\n"),
+                                 "_cursors:0\r\neir_search_aggregation_bytes:0\r\n"));
+}
