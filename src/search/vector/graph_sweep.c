@@ -97,12 +97,24 @@ struct repair {
     size_t count;
     uint32_t candidates[CANDIDATES_MAX];
     size_t candidate_count;
+    uint32_t removed[GRAPH_LINKS_MAX]; /* whose neighbours are the candidates */
+    size_t removed_count;
 };
 
 static bool is_new_link(const struct repair *repair, uint32_t node)
 {
     return node != NODE_NONE && node != repair->node &&
            !links_have(repair->links, repair->count, node);
+}
+
+static void queue_removed(const struct vector_graph *graph, struct repair *repair,
+                          const uint32_t *links, size_t count)
+{
+    for (size_t i = 0; i < count && repair->removed_count < GRAPH_LINKS_MAX; i++) {
+        if (node_state(graph, links[i])->kind != NODE_REMOVED) continue;
+        if (!links_have(repair->removed, repair->removed_count, links[i]))
+            repair->removed[repair->removed_count++] = links[i];
+    }
 }
 
 static void gather_neighbours(const struct vector_graph *graph, struct repair *repair,
@@ -117,6 +129,9 @@ static void gather_neighbours(const struct vector_graph *graph, struct repair *r
         node_prefetch_code(graph, node);
         repair->candidates[repair->candidate_count++] = node;
     }
+    /* A whole cluster may be gone, and have been the only way to another. The upper levels are
+     * small enough to walk through it. */
+    if (repair->level > 0) queue_removed(graph, repair, links, count);
 }
 
 /* Every new direction gets a link, so that the near ones do not crowd out a long one. The list also
@@ -145,20 +160,20 @@ static void repair_links(struct vector_graph *graph, uint32_t node, unsigned lev
     struct repair repair;
     repair.node = node;
     repair.level = level;
-    repair.count = repair.candidate_count = 0;
+    repair.count = repair.candidate_count = repair.removed_count = 0;
     for (size_t i = 0; i < length; i++) {
         uint32_t target = node_resolve(graph, links[i]);
         if (is_new_link(&repair, target)) repair.links[repair.count++] = target;
     }
-    for (size_t i = 0; i < length && repair.count < length; i++)
-        if (node_state(graph, links[i])->kind == NODE_REMOVED)
-            gather_neighbours(graph, &repair, links[i]);
+    if (repair.count < length) queue_removed(graph, &repair, links, length);
+    for (size_t i = 0; i < repair.removed_count && repair.candidate_count < CANDIDATES_MAX; i++)
+        gather_neighbours(graph, &repair, repair.removed[i]);
     replace_links(graph, &repair, length, work);
     memset(links, 0xff, length * sizeof(*links));
     memcpy(links, repair.links, repair.count * sizeof(*links));
     for (size_t i = 0; level == 0 && i < repair.count; i++)
         node_state(graph, links[i])->may_be_unreached = false;
-    *work -= 5 + (int64_t)length;
+    *work -= 5 + (int64_t)length + 20 * (int64_t)repair.removed_count;
 }
 
 /* False: the node needs another step, for its next duplicate. */

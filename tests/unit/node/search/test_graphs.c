@@ -378,6 +378,30 @@ TEST_LOOP(a_distant_cluster_that_comes_later_is_found, 40, 46)
     ck_assert_double_ge(recall_of("*", BY_GRAPH), 0.6);
 }
 
+static void move_centers(float to)
+{
+    for (size_t i = 0; i < CLUSTER_COUNT; i++)
+        for (size_t at = 0; at < DIMENSION; at++) centers[i][at] = to;
+}
+
+TEST_LOOP(deleting_a_cluster_between_others_hides_none_of_them, 14, 19)
+{
+    start();
+    prng_init(&prng, (uint64_t)_i);
+    for (int i = 0; i < 6; i++) {
+        move_centers(300 * (float)i);
+        put(1000 * i, 1000, NULL);
+    }
+    settle();
+    for (int i = 1000; i < 2000; i++) buffer_printf(&lines, "DEL k%d\r\n", i);
+    send_lines();
+    settle();
+    for (int i = 0; i < 6; i++) {
+        move_centers(300 * (float)i);
+        if (i != 1) ck_assert_double_ge(recall_of("*", BY_GRAPH), 0.6);
+    }
+}
+
 /* The error of a long vector's code exceeds its whole product with a short query. */
 TEST(vectors_of_very_different_lengths_keep_their_recall_by_ip)
 {
