@@ -51,7 +51,7 @@
 #define SEARCH_ROWS_MAX 1000000
 /* The bytes of one reply with rows, and the values that it looks for. It is written in one step,
  * which has to end before the node's peers take it for dead. */
-#define SEARCH_REPLY_SIZE_MAX   GIB
+#define SEARCH_REPLY_SIZE_MAX   (256 * MIB)
 #define SEARCH_REPLY_VALUES_MAX 2000000
 /* The text of FT.EXPLAIN, in which each word may repeat the names of many fields. */
 #define SEARCH_EXPLANATION_SIZE_MAX (4 * MIB)

@@ -129,17 +129,19 @@ static struct search_cursor *cursor_create(struct call *call, struct aggregation
     return cursor;
 }
 
-/* Replies with the next rows. False: they are too large, and the cursor stays where it was. */
-static bool reply_next(struct call *call, struct search_cursor *cursor, bool is_flat)
+/* Replies with the next rows. False: they are too large, and the cursor stays as it was. */
+static bool reply_next(struct call *call, struct search_cursor *cursor, uint64_t count_max,
+                       bool is_flat)
 {
     struct aggregation *aggregation = cursor->aggregation;
     size_t left = aggregation_row_count(aggregation) - cursor->row_at;
-    size_t count = MIN(left, cursor->count);
+    size_t count = MIN(left, count_max);
     struct output_mark start = resp_begin(call->writer);
     if (!reply_aggregated_rows(call, aggregation, cursor->row_at, count, is_flat)) return false;
     resp_end_array(call->writer, start, 2);
     reply_integer(call, count < left ? (int64_t)cursor->id : 0);
     cursor->row_at += count;
+    cursor->count = count_max;
     cursor->expiry_ms = call->now_ms + (time_ms)aggregation_pipeline(aggregation)->cursor_idle_ms;
     if (count == left) cursor_destroy(cursors_of(node_of(call)), cursor);
     return true;
@@ -161,7 +163,7 @@ void cursors_reply(struct call *call, struct aggregation *aggregation,
         reply_error(call, error.text);
     else if (cursors->count > SEARCH_CURSORS_MAX && row_count > cursor->count)
         reply_error(call, error_too_many_cursors);
-    else if (reply_next(call, cursor, is_flat))
+    else if (reply_next(call, cursor, cursor->count, is_flat))
         return;
     cursor_destroy(cursors, cursor);
 }
@@ -218,8 +220,7 @@ void ft_cursor_read(struct call *call)
     }
     struct search_cursor *cursor = find_cursor(call, error_cursor_not_found);
     if (cursor == NULL || !index_permit(call, &cursor->index, ACL_READS)) return;
-    if (count > 0) cursor->count = count;
-    reply_next(call, cursor, index_replies_flat(call));
+    reply_next(call, cursor, count > 0 ? count : cursor->count, index_replies_flat(call));
 }
 
 void ft_cursor_del(struct call *call)

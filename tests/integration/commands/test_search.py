@@ -96,7 +96,7 @@ class Replies(eirtest.TestCase):
         def ask(count):
             words = [word for i in range(count) for word in ("large", "AS", i)]
             return client.ask("FT.SEARCH", "i", "*", "RETURN", len(words), *words)
-        self.assertIn("reply would be too large", str(ask(1100)))
+        self.assertIn("reply would be too large", str(ask(300)))
         for option, value, count in (("maxmemory", "30mb", 40),
                                      ("client-output-buffer-limit", "normal 8mb 0 0", 9)):
             client.call("CONFIG", "SET", option, value)
@@ -122,6 +122,11 @@ class Replies(eirtest.TestCase):
             with self.subTest(command=command, first=words[0]):
                 self.assertIn("reply would be too large", str(client.ask(*request, 3000))[:200])
                 self.assertEqual(client.call(*request, 10)[0], 3000)
+        _, cursor = client.call("FT.AGGREGATE", "i", "*", "LOAD", 1000, *names,
+                                "WITHCURSOR", "COUNT", 2)
+        read = ("FT.CURSOR", "READ", "i", cursor)
+        self.assertIn("reply would be too large", str(client.ask(*read, "COUNT", 3000))[:200])
+        self.assertEqual(client.call(*read)[0], [3000, [], []])
 
     def test_cluster_clients_can_route_by_the_name_of_the_index(self):
         client = self.start_server().client(protocol=3)
