@@ -153,7 +153,17 @@ bool vector_trial_replace(struct vector_trial *trial)
 
 /* --- Waiting --- */
 
-/* Counts the vectors that are not in the index or not in its graph; at least 1 in a backfill. */
+/* Eir waits a while before it writes its cache file. Other servers lack this field. */
+static bool has_graph_work(const struct vector_trial *trial)
+{
+    struct resp_value *info = benchmark_link_ask(&server_of(trial)->link, "INFO", "search", NULL);
+    bool has_work = bytes_equal(info_reply_find(info, "eir_search_graph_work_pending"), BYTES("1"));
+    resp_value_destroy(info);
+    return has_work;
+}
+
+/* Counts the vectors that are not in the index, or wait for its graph; at least 1 in a backfill.
+ * A small index gets no graph. */
 static bool count_missing(struct vector_trial *trial, int64_t *count)
 {
     struct resp_value *info = benchmark_link_ask(&server_of(trial)->link, "FT.INFO", "i", NULL);
@@ -162,8 +172,9 @@ static bool count_missing(struct vector_trial *trial, int64_t *count)
             resp_value_destroy(info);
             return fail(trial, "the index has refused a vector");
         }
-        *count = (int64_t)trial->search.key_count - search_index_count(info, "num_docs") +
-                 search_index_count(info, "vectors_unlinked");
+        int64_t unlinked_count = search_index_count(info, "vectors_unlinked");
+        *count = (int64_t)trial->search.key_count - search_index_count(info, "num_docs");
+        if (unlinked_count > 0 && has_graph_work(trial)) *count += unlinked_count;
         *count = MAX(*count, search_index_count(info, "indexing") +
                                  search_index_count(info, "backfill_in_progress"));
     }
@@ -196,15 +207,6 @@ bool vector_trial_await_graph(struct vector_trial *trial, time_ms end_ms)
         time_ms poll_ms = MIN(POLL_MS_MAX, POLL_MS_MIN + (now_ms - start_ms) / 16);
         if (is_busy_during(trial, poll_ms)) busy_ms = clock_now_ms();
     }
-}
-
-/* Eir waits a while before it writes its cache file. Other servers lack this field. */
-static bool has_graph_work(const struct vector_trial *trial)
-{
-    struct resp_value *info = benchmark_link_ask(&server_of(trial)->link, "INFO", "search", NULL);
-    bool has_work = bytes_equal(info_reply_find(info, "eir_search_graph_work_pending"), BYTES("1"));
-    resp_value_destroy(info);
-    return has_work;
 }
 
 bool vector_trial_await_idle(struct vector_trial *trial, time_ms *busy_ms)
