@@ -291,7 +291,10 @@ static void read_if_due(struct node *node)
 bool graph_cache_file_has_work(const struct node *node)
 {
     struct graph_totals totals = totals_of(node);
-    return cache_of(node)->transfer != NULL || catalog_lag(node->catalog).graph_count > 0 ||
+    struct catalog_lag lag = catalog_lag(node->catalog);
+    /* The keys that still wait for an index may have vectors. */
+    return cache_of(node)->transfer != NULL ||
+           lag.graph_count + lag.backfill_count + lag.stale_count > 0 ||
            (is_outdated(node, &totals) && !cache_of(node)->last_err);
 }
 

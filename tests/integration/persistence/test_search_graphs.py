@@ -130,6 +130,16 @@ class Building(Case):
         self.assertEqual(figure(node, "graph_nodes"), 0)
         self.assertGreater(figure(node, "graph_searches"), 0)
 
+    def test_work_is_pending_while_keys_wait_for_the_index(self):
+        vectors, node = Vectors(), self.start_server()
+        client = node.client()
+        writes, info = vectors.writes(range(COUNT)), ("INFO", "search")
+        backfill, stale_keys = [*writes, CREATE], vectors.writes(range(COUNT))
+        for commands in backfill, stale_keys:
+            replies = client.pipeline([("MULTI",), *commands, info, ("EXEC",)])
+            self.assertIn(b"eir_search_graph_work_pending:1", replies[-1][-1])
+            wait_built([node])
+
     def test_queries_snapshots_and_a_shutdown_do_not_wait_for_the_graphs(self):
         vectors, node = Vectors(), self.start_server(**SAVING)
         node.client().pipeline([graph_vectors.CREATE_SLOW, *vectors.writes(range(COUNT))])
