@@ -112,14 +112,14 @@ static size_t vector_of_key(const struct vector_trial *trial, size_t key_number)
     return (key_number / 10 + tenth / 2) % tenth * 10;
 }
 
-/* The vector grows by a millionth, so that no server can recognize its bytes. */
+/* The vector turns a little, so that no server can recognize its bytes or its direction. */
 static void write_replacement(const struct vector_trial *trial, size_t key_number,
                               struct buffer *into)
 {
     const struct vector_file *base = &trial->set->base;
     const float *old = vector_file_at(base, vector_of_key(trial, key_number));
     float *elements = memory_alloc(base->dimension * sizeof(float));
-    for (size_t i = 0; i < base->dimension; i++) elements[i] = old[i] * 1.000001f;
+    for (size_t i = 0; i < base->dimension; i++) elements[i] = old[i] * (i % 2 ? 1.002f : 0.998f);
     write_hset(key_number, bytes_of(elements, base->dimension * sizeof(float)), into);
     memory_free(elements);
 }
