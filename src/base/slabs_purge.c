@@ -29,14 +29,30 @@ bool slabs_purge(void)
 /* A region gives up its large page only for this much, a sixteenth of it. */
 #define PURGE_BYTES_MIN (2 * PAGE_BYTES)
 
+#define CACHE_LINE_BYTES ((size_t)64)
+
 /* The objects of a page that are free, a bit for each. */
 struct holes {
     uint64_t bits[PAGE_BYTES / SLAB_STEP / 64];
 };
 
+/* The chain of free objects jumps about its page, so each link would wait for memory in turn, and
+ * a region of small objects would take ten milliseconds. Reading the page in order is much faster.
+ * These are loads, because a processor drops most of so many hints to prefetch. Their values are
+ * not used, so other threads may write meanwhile. A purged piece holds no link, and a load would
+ * map it again. */
+static void page_load_into_cache(struct page *page)
+{
+    unsigned purged = *purged_of(page);
+    size_t end = HEAD_BYTES + (size_t)page->fresh * page->object_bytes;
+    for (size_t at = HEAD_BYTES; at < end; at += CACHE_LINE_BYTES)
+        if (!(purged >> at / PIECE_BYTES & 1)) (void)((const volatile char *)page)[at];
+}
+
 /* Returns the pieces that hold neither an object nor the head. */
 static uint16_t page_find_holes(struct page *page, struct holes *holes)
 {
+    page_load_into_cache(page);
     *holes = (struct holes){ 0 };
     for (uint16_t place = page->free_first; place != NO_OBJECT;) {
         ensure(place < page->fresh);
