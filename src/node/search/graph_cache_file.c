@@ -292,7 +292,6 @@ bool graph_cache_file_has_work(const struct node *node)
 {
     struct graph_totals totals = totals_of(node);
     struct catalog_lag lag = catalog_lag(node->catalog);
-    /* The keys that still wait for an index may have vectors. */
     return cache_of(node)->transfer != NULL ||
            lag.graph_count + lag.backfill_count + lag.stale_count > 0 ||
            (is_outdated(node, &totals) && !cache_of(node)->last_err);
