@@ -66,10 +66,11 @@ class Pool(GatherCase):
         clients = [proxies.connect(entry, proxies.PINNED) for _ in range(20)]
         clients[0].call("FT.CREATE", "shop", *SCHEMA)
         clients[0].call("HSET", "item", "color", "red")
-        self.assertEqual(clients[0].call(*TAG), [1])
-        before = served(owner)
         self.assertEqual([client.call(*TAG) for client in clients], [[1]] * len(clients))
-        self.assertLessEqual(served(owner), before)
+        # The nodes also open hops to compare their definitions, at times of their own.
+        hops = [line for line in owner.call("CLIENT", "LIST").splitlines()
+                if b" flags=h " in line and b" user=default " in line]
+        self.assertIn(len(hops), (1, 2), hops)  # the writer's, and the shared one
 
     def test_waiting_writes_hold_up_no_query(self):
         entry, paused, _ = self.fill(self.form(3, 1))
@@ -122,8 +123,8 @@ class Pool(GatherCase):
     def test_a_full_node_gives_an_error(self):
         entry, full, _ = self.fill(self.by_hand(proxy_timeout=200))
         admin = full.client()
-        admin.call("CLIENT", "KILL", "TYPE", "normal")
         admin.call("CONFIG", "SET", "maxclients", 1)
+        admin.call("CLIENT", "KILL", "TYPE", "normal")  # afterwards, so that no hop opens again
         self.assert_error(entry.client().ask(*TAG), "MASTERDOWN", "max number of clients")
         self.assert_error(admin.ask(*TAG), "MASTERDOWN", "maxclients")
         admin.call("CONFIG", "SET", "maxclients", 100)
