@@ -101,6 +101,19 @@ class DocumentWriter(LaneClient):
         return reply
 
 
+def search_values(client: Client, query: str) -> tuple[int, tuple[int, ...]]:
+    """Returns the total, and the value of each row."""
+    total, *keys = client.call("FT.SEARCH", "documents", query, "NOCONTENT", "LIMIT", 0, RANGE + 1)
+    return total, tuple(value_of(key.rpartition(b":")[2]) for key in keys)
+
+
+def aggregate_values(client: Client, query: str) -> tuple[int, tuple[int, ...]]:
+    """The same by groups: a value stands as often as its group has counted it."""
+    total, *rows = client.call("FT.AGGREGATE", "documents", query, "GROUPBY", 1, "@n",
+                               "REDUCE", "COUNT", 0)
+    return total, tuple(int(value) for _, value, _, count in rows for _ in range(int(count)))
+
+
 class Searcher(LaneClient):
     """Asks the node on its own host, also while that node is cut off."""
 
@@ -132,9 +145,8 @@ class Searcher(LaneClient):
         newest = next(workload.values)
         high = newest if self.random.random() < 0.5 else self.random.randint(0, newest)
         low, start = high - RANGE, workload.now()
-        total, *keys = client.call("FT.SEARCH", "documents", "@n:[%d %d]" % (low, high),
-                                   "NOCONTENT", "LIMIT", 0, RANGE + 1)
-        values = tuple(value_of(key.rpartition(b":")[2]) for key in keys)
+        find = self.random.choice((search_values, aggregate_values))
+        total, values = find(client, "@n:[%d %d]" % (low, high))
         workload.history.queries.append(
             Query(low, high, total, values, self.home.index, start, workload.now()))
 

@@ -78,7 +78,7 @@ struct ledger_counts {
     /* How many MASTERDOWN replies the proxy's clients got, and how many of their connections a
      * running node closed. */
     uint64_t proxy_timeouts, proxy_closed;
-    uint64_t query_results, query_errors; /* replies to FT.SEARCH */
+    uint64_t query_results, query_errors; /* replies to queries */
     uint64_t graph_rows, graph_misses;    /* rows of KNN by a graph, and those that were too far */
 };
 

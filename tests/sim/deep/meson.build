@@ -70,6 +70,7 @@ deep_runs = {
   'queries through proxy-port': ['--queries', '--proxy', '--only', 'kill,cut-bus,failover,move-slots',
     '--histories', '6'],
   'queries while the shape changes': ['--queries', '--shape', '--histories', '4'],
+  'queries beside moves by keys': ['--queries', '--only', 'move-keys,first-keys', '--histories', '12'],
   'queries at the steps of a move by keys': ['--queries', '--only', 'move-keys', '--sweep', '47'],
   'lost voters and shards': ['--only', 'lost-voters,lost-shard', '--histories', '6'],
   'a successor that restarts': ['--only', 'successor-restarts', '--histories', '6'],

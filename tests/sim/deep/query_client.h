@@ -1,4 +1,4 @@
-/* The clients of --queries. Some write and delete hashes, and some send FT.SEARCH to any member, at
+/* The clients of --queries. Some write and delete hashes, and some send queries to any member, at
  * its ordinary port or its proxy-port. The model (query_model.h) judges each result. */
 #ifndef EIR_TESTS_DEEP_QUERY_CLIENT_H
 #define EIR_TESTS_DEEP_QUERY_CLIENT_H

@@ -72,23 +72,47 @@ void model_print_write(const struct deep *deep, unsigned hash, uint32_t version,
         buffer_printf(text, "DEL %s", model_name(deep, hash).text);
         return;
     }
-    buffer_printf(text, "HSET %s n %u t t%u v ", model_name(deep, hash).text, version,
-                  version % TAG_COUNT);
+    buffer_printf(text, "HSET %s n %u t t%u w t%u v ", model_name(deep, hash).text, version,
+                  version % TAG_COUNT, version % TAG_COUNT);
     print_vector(version, false, text);
     buffer_append_text(text, " g ");
     print_vector(version, true, text);
 }
 
-void model_print_query(const struct model_query *query, struct buffer *text)
+static void print_filter(const struct model_query *query, struct buffer *text)
 {
-    buffer_append_text(text, "FT.SEARCH i \"");
     if (query->filter == FILTER_ALL)
         buffer_append_text(text, "*");
     else if (query->filter == FILTER_FROM)
         buffer_printf(text, "(@n:[%u +inf])", query->operand);
+    else if (query->filter == FILTER_WORD)
+        buffer_printf(text, "(@w:t%u)", query->operand % TAG_COUNT);
     else
         buffer_printf(text, "(%s@t:{t%u})", query->filter == FILTER_TAG ? "" : "-",
                       query->operand % TAG_COUNT);
+}
+
+static void print_aggregation(const struct model_query *query, struct buffer *text)
+{
+    buffer_append_text(text, "FT.AGGREGATE i \"");
+    print_filter(query, text);
+    if (query->order == GROUPED_BY_TAG)
+        buffer_append_text(text, "\" GROUPBY 1 @t REDUCE COUNT 0 AS count");
+    else
+        buffer_printf(text,
+                      "\" LOAD 1 @__key GROUPBY 1 @__key REDUCE COUNT 0 AS count "
+                      "REDUCE MAX 1 @n AS n LIMIT 0 %u",
+                      query->limit);
+}
+
+void model_print_query(const struct model_query *query, struct buffer *text)
+{
+    if (query->order == GROUPED_BY_KEY || query->order == GROUPED_BY_TAG) {
+        print_aggregation(query, text);
+        return;
+    }
+    buffer_append_text(text, "FT.SEARCH i \"");
+    print_filter(query, text);
     if (query->order == BY_NEAREST) buffer_printf(text, "=>[KNN %u @v $v]", query->limit);
     /* Without the policy, a shard would scan its few vectors. */
     bool is_of_graph = query->order == BY_GRAPH;
@@ -106,7 +130,7 @@ static bool matches(const struct model_query *query, uint32_t version)
     if (version == VERSION_ABSENT) return false;
     if (query->filter == FILTER_ALL) return true;
     if (query->filter == FILTER_FROM) return version >= query->operand;
-    return (version % TAG_COUNT == query->operand % TAG_COUNT) == (query->filter == FILTER_TAG);
+    return (version % TAG_COUNT == query->operand % TAG_COUNT) != (query->filter == FILTER_NOT_TAG);
 }
 
 static int64_t graph_distance_of(uint32_t version, uint32_t other)
@@ -122,7 +146,7 @@ static int64_t graph_distance_of(uint32_t version, uint32_t other)
 /* Rows come by rising rank, and those of equal rank by key. */
 static int64_t rank_of(const struct model_query *query, uint32_t version)
 {
-    if (query->order == BY_KEY) return 0;
+    if (query->order == BY_KEY || query->order == GROUPED_BY_KEY) return 0;
     if (query->order == BY_GRAPH) return graph_distance_of(version, query->operand);
     return query->order == BY_NEWEST ? -(int64_t)version : llabs((int64_t)version - query->operand);
 }
@@ -287,24 +311,34 @@ static bool has_exact_distance(const struct model_query *query, const struct res
 
 /* Returns the key of a row that is right in itself, or HASH_COUNT after a violation. */
 static unsigned check_row(struct deep *deep, const struct model_window *window,
-                          const struct model_query *query, const struct resp_value *row)
+                          const struct model_query *query, const struct resp_value *reply,
+                          size_t row)
 {
+    bool is_group = query->order == GROUPED_BY_KEY;
+    const struct resp_value *fields = &reply->items[is_group ? 1 + row : 2 + 2 * row];
+    if (fields->count != (is_group ? 6 : query->order == BY_GRAPH ? 4 : 2)) {
+        deep_violate(deep, "wrong reply: a row has %zu names and values", fields->count);
+        return HASH_COUNT;
+    }
+    struct bytes key = is_group ? fields->items[1].text : reply->items[1 + 2 * row].text;
     unsigned hash = 0;
-    while (hash < HASH_COUNT && !bytes_equal(row[0].text, bytes_text(model_name(deep, hash).text)))
-        hash++;
+    while (hash < HASH_COUNT && !bytes_equal(key, bytes_text(model_name(deep, hash).text))) hash++;
     uint64_t version;
-    if (hash == HASH_COUNT || row[1].count != (query->order == BY_GRAPH ? 4 : 2) ||
-        !number_parse_unsigned(row[1].items[row[1].count - 1].text, &version))
-        deep_violate(deep, "wrong reply: a row of FT.SEARCH has no known key, or no content");
+    if (hash == HASH_COUNT ||
+        !number_parse_unsigned(fields->items[fields->count - 1].text, &version))
+        deep_violate(deep, "wrong reply: a row has no known key, or no version");
+    else if (is_group && !bytes_equal(fields->items[3].text, BYTES("1")))
+        deep_violate(deep, "counted twice: the group of %s has %s documents", key.data,
+                     fields->items[3].text.data);
     else if (!is_allowed(window, hash, (uint32_t)version))
         deep_violate(deep, "stale row: no owner had version %u of %s during the query",
-                     (unsigned)version, row[0].text.data);
+                     (unsigned)version, key.data);
     else if (!matches(query, (uint32_t)version))
         deep_violate(deep, "wrong row: version %u of %s does not match", (unsigned)version,
-                     row[0].text.data);
-    else if (!has_exact_distance(query, &row[1], (uint32_t)version))
+                     key.data);
+    else if (!has_exact_distance(query, fields, (uint32_t)version))
         deep_violate(deep, "wrong distance: version %u of %s is not %s away", (unsigned)version,
-                     row[0].text.data, row[1].items[1].text.data);
+                     key.data, fields->items[1].text.data);
     else
         return hash;
     return HASH_COUNT;
@@ -320,6 +354,8 @@ static void check_total(struct deep *deep, const struct model_window *window,
         most += candidate.may_match;
         split += candidate.may_match && window->was_split[hash / HASHES_A_GROUP];
     }
+    /* An aggregation counts each key once, also while it moves. */
+    if (query->order == GROUPED_BY_KEY || query->order == GROUPED_BY_TAG) split = 0;
     if (model_is_knn(query)) least = MIN(least, query->limit);
     if (total < least)
         deep_violate(deep, "short result: the total is %lld, but %lld keys matched all the time",
@@ -327,6 +363,45 @@ static void check_total(struct deep *deep, const struct model_window *window,
     else if (total > most && !exempt_if(EXEMPT_TOTAL_IN_MOVE_BY_KEYS, total <= most + split))
         deep_violate(deep, "counted twice: the total is %lld, but at most %lld keys matched",
                      (long long)total, (long long)most);
+}
+
+/* Counts the keys that have matched with this tag all the time, and at some time. */
+static void bound_group(const struct model_window *window, const struct model_query *query,
+                        unsigned tag, uint64_t *least, uint64_t *most)
+{
+    *least = *most = 0;
+    for (unsigned hash = 0; hash < HASH_COUNT; hash++) {
+        size_t count, member_count = 0;
+        const uint32_t *versions = versions_of(window, hash, &count);
+        for (size_t i = 0; i < count; i++)
+            member_count += matches(query, versions[i]) && versions[i] % TAG_COUNT == tag;
+        *least += member_count == count;
+        *most += member_count > 0;
+    }
+}
+
+static void check_groups(struct deep *deep, const struct model_window *window,
+                         const struct model_query *query, const struct resp_value *reply)
+{
+    size_t row = 1;
+    uint64_t total = 0;
+    for (unsigned tag = 0; tag < TAG_COUNT; tag++) {
+        char name[] = { 't', (char)('0' + tag), 0 };
+        uint64_t count = 0, least, most;
+        const struct resp_value *fields = &reply->items[row];
+        row += row < reply->count && fields->count == 4 &&
+               bytes_equal(fields->items[1].text, bytes_text(name)) &&
+               number_parse_unsigned(fields->items[3].text, &count);
+        bound_group(window, query, tag, &least, &most);
+        if (count < least || count > most)
+            deep_violate(deep, "%s: %s has %llu documents, not %llu to %llu",
+                         count < least ? "short result" : "counted twice", name,
+                         (unsigned long long)count, (unsigned long long)least,
+                         (unsigned long long)most);
+        total += count;
+    }
+    if (row != reply->count) deep_violate(deep, "wrong reply: a group is unknown, or out of order");
+    check_total(deep, window, query, (int64_t)total);
 }
 
 /* A row is a miss if there were `count` nearer keys all the time. */
@@ -352,31 +427,28 @@ void model_check_recall(struct deep *deep)
                      (unsigned long long)counts->graph_rows);
 }
 
-void model_check(struct deep *deep, const struct model_window *window,
-                 const struct model_query *query, const struct resp_value *reply)
+static void check_rows(struct deep *deep, const struct model_window *window,
+                       const struct model_query *query, const struct resp_value *reply)
 {
-    size_t count = reply->count / 2;
-    if (reply->count % 2 != 1 || reply->items[0].type != RESP_INTEGER || count > query->limit) {
-        deep_violate(deep, "wrong reply: FT.SEARCH has got no total, or too many rows");
+    size_t row_size = query->order == GROUPED_BY_KEY ? 1 : 2, count = (reply->count - 1) / row_size;
+    if (reply->count != 1 + count * row_size || count > query->limit) {
+        deep_violate(deep, "wrong reply: a query has got half a row, or too many rows");
         return;
     }
     struct candidate candidates[HASH_COUNT];
-    for (unsigned hash = 0; hash < HASH_COUNT; hash++) {
+    for (unsigned hash = 0; hash < HASH_COUNT; hash++)
         candidates[hash] = candidate_of(window, query, hash);
-        if (window->versions[hash].size == 0)
-            deep_violate(deep, "missing shard: a query has a result, but nobody served %s",
-                         model_name(deep, hash).text);
-    }
     unsigned rows[HASH_COUNT];
     ensure(query->limit <= HASH_COUNT);
     for (size_t i = 0; i < count; i++) {
-        rows[i] = check_row(deep, window, query, &reply->items[1 + 2 * i]);
+        rows[i] = check_row(deep, window, query, reply, i);
         if (rows[i] == HASH_COUNT) return;
-        const char *name = reply->items[1 + 2 * i].text.data;
-        if (candidates[rows[i]].is_row) deep_violate(deep, "counted twice: %s has two rows", name);
+        struct hash_name name = model_name(deep, rows[i]);
+        if (candidates[rows[i]].is_row)
+            deep_violate(deep, "counted twice: %s has two rows", name.text);
         candidates[rows[i]].is_row = true;
         if (i > 0 && must_precede(deep, candidates, rows[i], rows[i - 1]))
-            deep_violate(deep, "wrong order: %s belongs before the previous row", name);
+            deep_violate(deep, "wrong order: %s belongs before the previous row", name.text);
     }
     for (unsigned hash = 0; hash < HASH_COUNT; hash++) {
         if (!candidates[hash].must_match || candidates[hash].is_row) continue;
@@ -391,4 +463,19 @@ void model_check(struct deep *deep, const struct model_window *window,
     if (query->order == BY_GRAPH && count == query->limit && count < HASH_COUNT)
         count_misses(deep, candidates, rows, count);
     check_total(deep, window, query, reply->items[0].integer);
+}
+
+void model_check(struct deep *deep, const struct model_window *window,
+                 const struct model_query *query, const struct resp_value *reply)
+{
+    for (unsigned hash = 0; hash < HASH_COUNT; hash++)
+        if (window->versions[hash].size == 0)
+            deep_violate(deep, "missing shard: a query has a result, but nobody served %s",
+                         model_name(deep, hash).text);
+    if (reply->count == 0 || reply->items[0].type != RESP_INTEGER)
+        deep_violate(deep, "wrong reply: a query has got no total");
+    else if (query->order == GROUPED_BY_TAG)
+        check_groups(deep, window, query, reply);
+    else
+        check_rows(deep, window, query, reply);
 }

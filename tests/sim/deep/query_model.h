@@ -20,7 +20,7 @@
 #define TAG_COUNT      3
 
 #define MODEL_CREATE                                                                               \
-    "FT.CREATE i PREFIX 1 doc SCHEMA n NUMERIC t TAG "                                             \
+    "FT.CREATE i PREFIX 1 doc SCHEMA n NUMERIC t TAG w TEXT "                                      \
     "v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2 "                                       \
     "g VECTOR HNSW 12 TYPE FLOAT32 DIM 4 DISTANCE_METRIC L2 M 3 EF_CONSTRUCTION 12 EF_RUNTIME 4"
 
@@ -34,9 +34,30 @@ uint32_t model_version_at(struct deep *deep, unsigned who, unsigned hash);
 void model_print_write(const struct deep *deep, unsigned hash, uint32_t version,
                        struct buffer *text);
 
+/* A hash's text is its tag. So all matches of FILTER_WORD have the same score and come by key,
+ * unless the shards score them by different statistics. */
+enum query_filter {
+    FILTER_ALL,
+    FILTER_TAG,
+    FILTER_NOT_TAG,
+    FILTER_FROM,
+    FILTER_WORD,
+    FILTER_COUNT
+};
+/* The last two are aggregations, which count the documents of each group. */
+enum query_order {
+    BY_KEY,
+    BY_NEWEST,
+    BY_NEAREST,
+    BY_GRAPH,
+    GROUPED_BY_KEY,
+    GROUPED_BY_TAG,
+    ORDER_COUNT
+};
+
 struct model_query {
-    enum query_filter { FILTER_ALL, FILTER_TAG, FILTER_NOT_TAG, FILTER_FROM, FILTER_COUNT } filter;
-    enum query_order { BY_KEY, BY_NEWEST, BY_NEAREST, BY_GRAPH, ORDER_COUNT } order;
+    enum query_filter filter;
+    enum query_order order;
     uint32_t operand; /* a version: the filter's tag or lower bound, and the vector for KNN */
     unsigned limit;
 };
@@ -44,7 +65,7 @@ static inline bool model_is_knn(const struct model_query *query)
 {
     return query->order == BY_NEAREST || query->order == BY_GRAPH;
 }
-/* Appends the inline FT.SEARCH, without its line end. */
+/* Appends the inline FT.SEARCH or FT.AGGREGATE, without its line end. */
 void model_print_query(const struct model_query *query, struct buffer *text);
 
 /* What the keys have been since a query was sent. */
