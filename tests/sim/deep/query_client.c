@@ -4,6 +4,7 @@
 #include "base/test_hooks.h"
 #include "client.h"
 #include "cluster/view.h"
+#include "commits.h"
 #include "graphs.h"
 #include "look.h"
 #include "node/core/state.h"
@@ -21,6 +22,8 @@
 #define ANSWER_MS 45000
 /* A probe is repeated after a second, and then needs its round trips. */
 #define NEXT_PROBE_MS 1200
+/* From a commit until the primary has a lease, and the other nodes have heard of that. */
+#define LEASE_AGAIN_MS 200
 /* The work of a turn that is too little to link a vector, or to sweep a graph. */
 #define SCANT_WORK 30
 
@@ -319,6 +322,12 @@ static void take_error(struct deep *deep, const struct query_client *client,
         deep_violate(deep, "no index: n%u calls it missing, but no node has lost its memory",
                      client->target);
     deep->ledger->counts.query_errors++;
+    bool awaits_sole_voter = client->number != AUDITOR && deep->ledger->failed == 0 &&
+                             resp_value_is_error(error, "CLUSTERDOWN") &&
+                             __builtin_popcount(commits_voters(deep)) == 1 &&
+                             client->since_ms <= deep->slow_metadata_ms + LEASE_AGAIN_MS;
+    COVERAGE_MARK("query-meets-slow-sole-voter", awaits_sole_voter);
+    if (exempt_if(EXEMPT_SOLE_VOTER_SAVES_SLOWLY, awaits_sole_voter)) return;
     if (clients->error[0] == 0)
         snprintf(clients->error, sizeof(clients->error), "n%u at %lld ms with %.100s",
                  client->target, (long long)(deep->now_ms - DEEP_START_MS), error->text.data);
