@@ -6,7 +6,7 @@
 
 /* All zero is a valid empty buffer. */
 struct buffer {
-    char *data; /* owned; NULL while capacity is 0 */
+    char *data; /* owned; a block (blocks.h), not memory_alloc's. NULL while capacity is 0 */
     size_t size;
     size_t capacity;
 };

@@ -1,6 +1,7 @@
 /* Large pages: what the system allows, and asking for them. */
 #include "os/pages.h"
 
+#include "base/ensure.h"
 #include <fcntl.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -60,6 +61,8 @@ static char *pages_take(size_t size)
 
 void *pages_resize(void *pages, size_t before, size_t after)
 {
+    /* A block of the allocator hardly ever begins there. To unmap one would corrupt the heap. */
+    ensure(before == 0 || (uintptr_t)pages % LARGE_PAGE == 0);
     if (after == 0) {
         munmap(pages, before);
         return NULL;

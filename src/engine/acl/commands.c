@@ -178,8 +178,9 @@ void acl_commands_compile(struct acl_commands *commands, const struct command_ta
         commands->allowed.words[i] |= ~later.decided.words[i];
 
     size_t size = old.size - kept;
-    commands->rules = (struct buffer){ .size = size, .capacity = size };
-    if (size > 0) commands->rules.data = memcpy(memory_alloc(size), old.data + kept, size);
+    buffer_init(&commands->rules);
+    buffer_reserve_towards(&commands->rules, size, size);
+    buffer_append(&commands->rules, bytes_from(buffer_bytes(&old), kept));
     acl_words_pack(&commands->first_arguments);
     acl_words_fini(&later.others);
     buffer_fini(&old);

@@ -112,7 +112,7 @@ struct acl_words acl_words_copy(const struct acl_words *words)
     }
     if (copy.capacity == 0) return copy;
     copy.items = memory_alloc(copy.capacity * sizeof(*copy.items));
-    copy.text = (struct buffer){ .data = memory_alloc(size), .capacity = size };
+    buffer_reserve_towards(&copy.text, size, size);
     for (uint32_t i = 0; i < words->count; i++) {
         if (words->items[i].marks == 0) continue;
         copy.items[copy.count] = words->items[i];

@@ -1,6 +1,7 @@
 /* Counting the memory and the work of an aggregation against their limits. */
 #include "search/aggregate/workspace.h"
 
+#include "base/blocks.h"
 #include "base/ensure.h"
 #include "base/error_text.h"
 #include "base/memory.h"
@@ -62,10 +63,10 @@ char *workspace_reserve(struct workspace *space, struct buffer *buffer, size_t m
     if (buffer->data == NULL || more > buffer->capacity - buffer->size) {
         /* A buffer grows by half, since its unused room counts against the limit too. */
         size_t capacity = MAX(buffer->size + more, buffer->capacity + buffer->capacity / 2);
-        capacity = memory_class(MAX(capacity, (size_t)32));
+        capacity = block_size(MAX(capacity, (size_t)32));
         if (!workspace_take(space, capacity - buffer->capacity)) return NULL;
-        buffer->data = memory_realloc(buffer->data, capacity);
-        buffer->capacity = capacity;
+        buffer_reserve_towards(buffer, capacity - buffer->size, capacity - buffer->size);
+        ensure(buffer->capacity == capacity);
     }
     return buffer->data + buffer->size;
 }

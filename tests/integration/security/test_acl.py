@@ -27,6 +27,15 @@ class Users(eirtest.TestCase):
                 for entry in self.server.call("ACL", "LOG", 100)]
 
 
+class LongRules(Users):
+    def test_rules_that_need_pages_of_their_own_are_copied_and_freed(self):
+        long = "x" * 3000000
+        for rule in "~" + long, "&" + long, "+select|" + long, "+get", "-get", "reset":
+            self.change(rule)
+            self.change("on")
+        self.assertEqual(self.admin.call("ACL", "DELUSER", "u"), 1)
+
+
 class Conditions(Users):
     def test_the_keys_and_the_database_of_a_condition_need_permission(self):
         client = self.user("+@all ~a %W~w db=1")
