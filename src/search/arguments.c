@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "search/words.h"
 #include <inttypes.h>
+#include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -109,6 +110,20 @@ bool arguments_integer(struct arguments *arguments, const char *keyword, uint64_
     return arguments_fail(arguments,
                           "Bad arguments for %s: `%s` is no integer from %" PRIu64 " to %" PRIu64,
                           keyword, search_shown(text).text, min, max);
+}
+
+bool arguments_milliseconds(struct arguments *arguments, const char *keyword, uint64_t *value)
+{
+    struct bytes text;
+    double number;
+    *value = 0;
+    if (!arguments_text(arguments, keyword, &text)) return false;
+    if (!number_parse_double(text, &number) || !(number >= 0))
+        return arguments_fail(arguments, "Bad arguments for %s: `%s` is no number of milliseconds",
+                              keyword, search_shown(text).text);
+    /* 49 days are as good as for ever, and can be added to any time. */
+    *value = number < UINT32_MAX ? (uint64_t)ceil(number) : UINT32_MAX;
+    return true;
 }
 
 bool arguments_double(struct arguments *arguments, const char *keyword, double *value)

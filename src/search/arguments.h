@@ -48,6 +48,8 @@ bool arguments_fail_unknown(struct arguments *arguments);
 bool arguments_text(struct arguments *arguments, const char *keyword, struct bytes *value);
 bool arguments_integer(struct arguments *arguments, const char *keyword, uint64_t min, uint64_t max,
                        uint64_t *value);
+/* A fraction is rounded up: redis-py sends times as floats. The value fits 32 bits. */
+bool arguments_milliseconds(struct arguments *arguments, const char *keyword, uint64_t *value);
 bool arguments_double(struct arguments *arguments, const char *keyword, double *value);
 bool arguments_language(struct arguments *arguments, const char **name);
 /* Reads a count of at most `max`, and as many arguments, which stay borrowed. */

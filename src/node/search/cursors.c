@@ -10,6 +10,9 @@
 
 /* Ids are exact in the numbers of JavaScript and Lua, and Lua prints 14 digits of them. */
 #define ID_BITS 46
+/* An id with this bit has a slot of the cursor's node in the bits below, so that others can tell a
+ * client where it is. */
+#define ID_HAS_SLOT ((uint64_t)SLOT_COUNT)
 
 struct search_cursor {
     struct list_link link;
@@ -80,6 +83,15 @@ static struct search_cursor *find_by_id(struct search_cursors *cursors, uint64_t
     return NULL;
 }
 
+static uint64_t draw_id(const struct call *call)
+{
+    const struct permit *permit = engine_permit(call->engine);
+    const uint8_t *served =
+        permit->is_cluster ? memchr(permit->verdicts, SLOT_SERVED, SLOT_COUNT) : NULL;
+    uint64_t id = draw(call) >> (64 - ID_BITS) & ~(2 * ID_HAS_SLOT - 1);
+    return served != NULL ? id | ID_HAS_SLOT | (uint64_t)(served - permit->verdicts) : id;
+}
+
 static uint64_t id_of_index(const struct node *node, uint32_t db, struct bytes name)
 {
     const struct catalog_entry *entry = catalog_find(node->catalog, db, name);
@@ -112,8 +124,7 @@ static struct search_cursor *cursor_create(struct call *call, struct aggregation
                                       .db = (uint32_t)call->session->db,
                                       .was_replica = node_is_replica(node_of(call)) };
     cursor->index_id = id_of_index(node_of(call), cursor->db, definition->name);
-    while (cursor->id == 0 || find_by_id(cursors, cursor->id) != NULL)
-        cursor->id = draw(call) >> (64 - ID_BITS);
+    while (cursor->id == 0 || find_by_id(cursors, cursor->id) != NULL) cursor->id = draw_id(call);
     list_append(&cursors->open, &cursor->link);
     cursors->count++;
 
@@ -203,7 +214,9 @@ static struct search_cursor *find_cursor(struct call *call, const char *missing)
         if (!has_ended(node_of(call), cursor)) return cursor;
         cursor_destroy(cursors, cursor);
     }
-    reply_error(call, missing);
+    /* Cluster clients send FT.AGGREGATE and FT.CURSOR to different nodes. */
+    bool may_be_elsewhere = cursor == NULL && id & ID_HAS_SLOT && call_spans_shards(call);
+    if (!may_be_elsewhere || !call_ask_owner(call, id % SLOT_COUNT)) reply_error(call, missing);
     return NULL;
 }
 

@@ -70,13 +70,13 @@ bool reply_aggregated_rows(struct call *call, struct aggregation *aggregation, s
 {
     struct output *output = call->writer->output;
     struct output_mark start = output_mark(output);
-    size_t output_max = output->size + reply_size_max(call), value_count = 0;
+    size_t output_max = output_memory(output) + reply_size_max(call), value_count = 0;
     bool fits = count <= SEARCH_ROWS_MAX;
     reply_page_head(call, is_flat, aggregation_total(aggregation), count, 1);
     for (size_t i = 0; i < count && fits; i++) {
         write_row(call, aggregation_pipeline(aggregation),
                   aggregation_row_at(aggregation, first + i), is_flat, &value_count);
-        fits = output->size <= output_max && value_count <= SEARCH_REPLY_VALUES_MAX;
+        fits = output_memory(output) <= output_max && value_count <= SEARCH_REPLY_VALUES_MAX;
     }
     reply_page_tail(call, is_flat, aggregation_total(aggregation));
     if (fits) return true;

@@ -43,7 +43,7 @@ struct result_page {
     struct result_column *columns; /* owned */
     size_t column_count;
 
-    size_t output_max; /* the size of the output at which the reply is too large */
+    size_t output_max; /* the memory of the output at which the reply is too large */
     size_t value_count;
     int64_t path_work;
     const char *error;
@@ -134,7 +134,7 @@ static void plan_columns(struct result_page *page)
 
 static bool goes_on(struct result_page *page)
 {
-    if (page->call->writer->output->size > page->output_max ||
+    if (output_memory(page->call->writer->output) > page->output_max ||
         page->value_count > SEARCH_REPLY_VALUES_MAX)
         page->error = error_reply_too_large;
     return page->error == NULL;
@@ -459,7 +459,8 @@ static void write_part(struct result_page *page, const struct search_scan *scan,
 size_t reply_size_max(const struct call *call)
 {
     size_t memory_max = engine_settings(call->engine)->memory_max;
-    size_t size = MIN(call_output_room(call), SEARCH_REPLY_SIZE_MAX);
+    /* A client's limit also counts the headers of the output's blocks, and their unused ends. */
+    size_t size = MIN(call_output_room(call) / 16 * 15, SEARCH_REPLY_SIZE_MAX);
     return MAX(memory_max != 0 ? MIN(size, memory_max) : size, REPLY_SIZE_MIN);
 }
 
@@ -487,7 +488,7 @@ void reply_search_rows(struct call *call, const struct search_run *run,
         .db = catalog_db(entry),
         .is_flat = style->is_flat,
         .has_all_matches = (dialect != 0 ? dialect : style->default_dialect) >= 3,
-        .output_max = output->size + reply_size_max(call),
+        .output_max = output_memory(output) + reply_size_max(call),
         .path_work = json_work_allowed(0),
     };
     if (page.request->has_content) plan_columns(&page);

@@ -368,7 +368,7 @@ static bool read_cursor(struct pipeline_reader *reader)
         if (arguments_accept(arguments, "COUNT")) {
             if (!arguments_integer(arguments, "COUNT", 0, SEARCH_ROWS_MAX, &count)) return false;
         } else if (arguments_accept(arguments, "MAXIDLE")) {
-            if (!arguments_integer(arguments, "MAXIDLE", 0, ANY_COUNT, &idle_ms)) return false;
+            if (!arguments_milliseconds(arguments, "MAXIDLE", &idle_ms)) return false;
         } else {
             break;
         }

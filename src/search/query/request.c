@@ -339,9 +339,8 @@ static bool read_dialect(struct request_reader *reader)
 static bool read_timeout(struct request_reader *reader)
 {
     uint64_t timeout_ms;
-    if (!arguments_integer(&reader->arguments, "TIMEOUT", 0, INT64_MAX, &timeout_ms)) return false;
-    /* 49 days are as good as for ever, and can be added to any time. */
-    reader->parser.request->timeout_ms = timeout_ms < UINT32_MAX ? (time_ms)timeout_ms : UINT32_MAX;
+    if (!arguments_milliseconds(&reader->arguments, "TIMEOUT", &timeout_ms)) return false;
+    reader->parser.request->timeout_ms = (time_ms)timeout_ms;
     return true;
 }
 

@@ -188,6 +188,30 @@ class Aggregations(eirtest.TestCase):
         self.client.call("FT.CURSOR", "DEL", "i", replies[0][1])
         self.assertNotEqual(self.ask(request % 1)[1], 0)
 
+    def test_a_text_that_needs_pages_of_its_own_is_computed_and_freed(self):
+        self.client.call("HSET", "k:long", "t", "word " * 700000)
+        for _ in range(10):
+            self.assertEqual(
+                self.ask("FT.AGGREGATE i * INKEYS 1 k:long APPLY upper(@t) AS u GROUPBY 1 @u"),
+                [1, [b"u", b"WORD " * 700000]])
+
+    def test_a_reply_near_the_limit_on_output_is_sent_or_refused(self):
+        self.client.call("CONFIG", "SET", "client-output-buffer-limit", "normal 2mb 0 0")
+        self.client.call("FT.CREATE", "j", "PREFIX", 1, "j:", "SCHEMA", "n", "NUMERIC")
+        for size in 1000, 17000, 50000:
+            most = 2 ** 21 // size
+            self.client.pipeline([("HSET", "j:%04d" % i, "b", "x" * size) for i in range(most)])
+            for request in "FT.SEARCH j * LIMIT 0 %d", "FT.AGGREGATE j * LOAD 1 b LIMIT 0 %d":
+                replies = [self.ask(request % (most * share // 100)) for share in range(30, 101, 2)]
+                self.assertIsInstance(replies[0], list)
+                self.assertIn("too large", str(replies[-1]))
+
+    def test_a_time_may_have_the_form_of_a_float(self):
+        self.assertNotEqual(self.ask(
+            "FT.AGGREGATE i * TIMEOUT 5000.5 WITHCURSOR COUNT 1 MAXIDLE 60000.0")[1], 0)
+        for time_ms in "-1", "nan", "soon":
+            self.assertIn("TIMEOUT", str(self.ask("FT.AGGREGATE i * TIMEOUT " + time_ms)))
+
     def test_aggregations_and_cursors_share_a_limit_and_evict_no_key(self):
         used = int(self.client.info("memory")["used_memory"])
         limit = used + 2000000
