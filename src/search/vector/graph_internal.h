@@ -28,7 +28,7 @@ enum node_kind {
 
 struct node_state {
     uint8_t kind : 3;
-    bool may_be_unreached : 1; /* no node may link to it on the lowest level */
+    bool may_be_unreached : 1; /* the running sweep has not seen a search come to it */
     uint8_t level : 4;
 };
 
@@ -53,6 +53,7 @@ struct graph_search {
     /* The nearest nodes so far, in order. Those before `next` have been expanded. */
     near_node *beam;
     size_t count, width, next;
+    near_node goal; /* the search ends early at a node that is nearer; 0: it never does */
     /* The nodes that have been measured. One may displace another, which only costs time. */
     uint32_t *seen;
     size_t seen_mask;
@@ -180,7 +181,12 @@ void node_prefetch_code(const struct vector_graph *graph, uint32_t node);
 /* The estimate from the codes if that can be trusted, and else the true distance. */
 float graph_distance(const struct vector_graph *graph, uint32_t a, uint32_t b, int64_t *work);
 float graph_search_distance(const struct graph_search *search, uint32_t node, int64_t *work);
-/* Expands the `reach` nearest nodes on the present level. True: none of them is left. */
+static inline bool graph_search_is_at_goal(const struct graph_search *search)
+{
+    return search->count > 0 && search->beam[0] < search->goal;
+}
+/* Expands the `reach` nearest nodes on the present level. True: none is left, or it is at its goal.
+ */
 bool graph_search_level(struct graph_search *search, size_t reach, int64_t *work);
 /* The reach on a level that the search only passes through. */
 size_t graph_search_reach(const struct graph_search *search);
@@ -188,13 +194,20 @@ void graph_search_descend(struct graph_search *search);
 
 /* ---- Links: graph_link.c ---- */
 
-/* Appends to the `count` links those of the sorted candidates that no link is nearer to than the
- * node itself is, until there are `max`. Returns the new count. */
-size_t graph_choose(const struct vector_graph *graph, const near_node *candidates,
-                    size_t candidate_count, uint32_t *links, size_t count, size_t max,
-                    int64_t *work);
+/* A node's links on one level, while they are chosen. */
+struct link_choice {
+    uint32_t *links;                /* borrowed */
+    float lengths[GRAPH_LINKS_MAX]; /* their distances from the node */
+    size_t count, max;
+    /* For a list of the lowest level that is chosen again. Elsewhere it would cost recall. */
+    bool keeps_long_links;
+};
+
+/* Appends those of the sorted candidates to which no link leads the way, while there is room. */
+void graph_choose(const struct vector_graph *graph, const near_node *candidates,
+                  size_t candidate_count, struct link_choice *choice, int64_t *work);
 void near_sort(near_node *nodes, size_t count);
-/* Begins to link a node anew. */
+/* Begins a search for a node's own vector. If that fails to find it, the node is linked anew. */
 void graph_relink(struct vector_graph *graph, uint32_t node, struct vector vector, int64_t *work);
 
 /* ---- Claims: graph_file.c ---- */

@@ -9,6 +9,8 @@
 
 /* Below this, a COSINE distance is only the rounding of two vectors with one direction. */
 #define SAME_DIRECTION_MAX 2.5e-7f
+/* Distances are squares, so this stands for a link that is three times as long as another. */
+#define LONG_LINK_FACTOR 9
 
 /* ---- Choosing neighbours ---- */
 
@@ -27,20 +29,29 @@ void near_sort(near_node *nodes, size_t count)
     }
 }
 
-size_t graph_choose(const struct vector_graph *graph, const near_node *candidates,
-                    size_t candidate_count, uint32_t *links, size_t count, size_t max,
-                    int64_t *work)
+/* A link leads the way to a candidate if it ends nearer to it. But a short step says nothing of a
+ * distant cluster: its end need have no link there, and the last such link would be dropped. */
+static bool leads_to(const struct vector_graph *graph, const struct link_choice *choice, size_t at,
+                     near_node near, int64_t *work)
 {
-    for (size_t i = 0; i < candidate_count && count < max; i++) {
-        uint32_t node = near_number(candidates[i]);
-        float distance = near_distance(candidates[i]);
+    float length = choice->lengths[at], distance = near_distance(near);
+    if (choice->links[at] == near_number(near)) return true;
+    if (choice->keeps_long_links && length >= 0 && length * LONG_LINK_FACTOR < distance)
+        return false;
+    return graph_distance(graph, near_number(near), choice->links[at], work) < distance;
+}
+
+void graph_choose(const struct vector_graph *graph, const near_node *candidates,
+                  size_t candidate_count, struct link_choice *choice, int64_t *work)
+{
+    for (size_t i = 0; i < candidate_count && choice->count < choice->max; i++) {
         size_t at = 0;
-        while (at < count && links[at] != node &&
-               graph_distance(graph, node, links[at], work) >= distance)
-            at++;
-        if (at == count) links[count++] = node;
+        while (at < choice->count && !leads_to(graph, choice, at, candidates[i], work)) at++;
+        if (at < choice->count) continue;
+        choice->links[at] = near_number(candidates[i]);
+        choice->lengths[at] = near_distance(candidates[i]);
+        choice->count++;
     }
-    return count;
 }
 
 static void link_back(struct vector_graph *graph, uint32_t from, uint32_t to, unsigned level,
@@ -52,7 +63,7 @@ static void link_back(struct vector_graph *graph, uint32_t from, uint32_t to, un
     if (links_have(links, count, to)) {
         /* The node is being linked anew. */
     } else if (count < max) {
-        links[count++] = to;
+        links[count] = to;
     } else {
         near_node candidates[GRAPH_LINKS_MAX + 1];
         for (size_t i = 0; i < count; i++) node_prefetch_code(graph, links[i]);
@@ -61,9 +72,9 @@ static void link_back(struct vector_graph *graph, uint32_t from, uint32_t to, un
         candidates[count] = near_make(graph_distance(graph, from, to, work), to);
         near_sort(candidates, count + 1);
         memset(links, 0xff, max * sizeof(*links));
-        count = graph_choose(graph, candidates, count + 1, links, 0, max, work);
+        struct link_choice choice = { .links = links, .max = max, .keeps_long_links = level == 0 };
+        graph_choose(graph, candidates, count + 1, &choice, work);
     }
-    if (level == 0 && links_have(links, count, to)) node_state(graph, to)->may_be_unreached = false;
 }
 
 /* ---- Becoming a node ---- */
@@ -89,13 +100,19 @@ static void add_duplicate(struct vector_graph *graph, uint32_t original)
     node_facts(graph, original)->next = node;
 }
 
+/* By IP, a vector need not be the nearest to itself. */
+static float own_distance(const struct graph_search *search, int64_t *work)
+{
+    return (float)vector_distance(&search->graph->space.vectors, search->vector, search->vector,
+                                  work);
+}
+
 /* Returns a node in the beam whose vector is equal to the new one, or NODE_NONE. */
 static uint32_t find_original(const struct vector_graph *graph, int64_t *work)
 {
     const struct graph_search *search = graph->linking.search;
     enum vector_metric metric = graph->space.vectors.metric;
-    /* By IP, a vector need not be the nearest to itself. */
-    float own = (float)vector_distance(&graph->space.vectors, search->vector, search->vector, work);
+    float own = own_distance(search, work);
     for (size_t i = 0; i < search->count; i++) {
         float distance = near_distance(search->beam[i]);
         bool is_parallel = metric == METRIC_COSINE && distance <= SAME_DIRECTION_MAX;
@@ -117,13 +134,14 @@ static void choose_from_beam(struct vector_graph *graph, int64_t *work)
 {
     const struct graph_search *search = graph->linking.search;
     uint32_t *chosen = chosen_at(graph, search->level);
-    size_t count = 0;
-    for (size_t i = 0; i < search->count && count < graph->m; i++) {
+    struct link_choice choice = { .links = chosen, .max = graph->m };
+    for (size_t i = 0; i < search->count && choice.count < graph->m; i++) {
         uint32_t node = node_resolve(graph, near_number(search->beam[i]));
         if (node == NODE_NONE || node == graph->linking.node) continue;
         near_node near = near_make(near_distance(search->beam[i]), node);
-        count = graph_choose(graph, &near, 1, chosen, count, graph->m, work);
+        graph_choose(graph, &near, 1, &choice, work);
     }
+    size_t count = choice.count;
     /* The first nodes of a distant cluster would each choose one neighbour, which a descent can
      * miss. So upper levels fill their lists (the paper's keepPrunedConnections). */
     for (size_t i = 0; search->level > 0 && i < search->count && count < graph->m; i++) {
@@ -133,7 +151,7 @@ static void choose_from_beam(struct vector_graph *graph, int64_t *work)
     }
 }
 
-/* True: the search has chosen the neighbours of all levels. */
+/* True: the search has chosen the neighbours of all levels, or is at its goal. */
 static bool search_some(struct vector_graph *graph, int64_t *work)
 {
     struct graph_search *search = graph->linking.search;
@@ -141,15 +159,29 @@ static bool search_some(struct vector_graph *graph, int64_t *work)
         bool is_own_level = search->level <= graph->linking.level;
         size_t reach = is_own_level ? search->width : graph_search_reach(search);
         if (!graph_search_level(search, reach, work)) return false;
+        if (graph_search_is_at_goal(search)) return true;
         if (is_own_level) choose_from_beam(graph, work);
         if (search->level == 0) return true;
     }
 }
 
-/* False: the vector is a duplicate, and needs no links. */
+/* A search that comes to a node also comes to its neighbours, so those need none of their own. */
+static void note_reached(struct vector_graph *graph, uint32_t node)
+{
+    const uint32_t *links = node_links(graph, node, 0);
+    for (size_t i = links_count(links, links_max(graph, 0)); i-- > 0;)
+        node_state(graph, links[i])->may_be_unreached = false;
+}
+
+/* False: the vector needs no new links, because it has been found, or is a duplicate. */
 static bool take_links(struct vector_graph *graph, int64_t *work)
 {
     struct graph_linking *linking = &graph->linking;
+    if (graph_search_is_at_goal(linking->search)) {
+        note_reached(graph, near_number(linking->search->beam[0]));
+        return false;
+    }
+    graph->change_count++;
     if (linking->node == NODE_NONE) {
         uint32_t original = find_original(graph, work);
         if (original != NODE_NONE) {
@@ -158,7 +190,6 @@ static bool take_links(struct vector_graph *graph, int64_t *work)
         }
         linking->node = add_node(graph, NODE_LINKED, linking->level);
         memcpy(node_code(graph, linking->node), linking->search->code, graph->space.size);
-        node_state(graph, linking->node)->may_be_unreached = true;
     }
     for (unsigned level = 0; level <= linking->level; level++) {
         uint32_t *links = node_links(graph, linking->node, level);
@@ -189,7 +220,6 @@ static void begin(struct vector_graph *graph, struct vector vector, uint32_t nod
     linking->level = level;
     linking->back_count = 0;
     linking->has_searched = false;
-    graph->change_count++;
 }
 
 /* Each level has about one in M of the nodes of the level below. The digest stands in for chance.
@@ -237,6 +267,10 @@ void graph_add(struct vector_graph *graph, struct vector_name name, struct vecto
 void graph_relink(struct vector_graph *graph, uint32_t node, struct vector vector, int64_t *work)
 {
     begin(graph, vector, node, node_state(graph, node)->level, work);
+    /* A node without links would be a dead end, even if it is found. */
+    if (node_links(graph, node, 0)[0] == NODE_NONE) return;
+    struct graph_search *search = graph->linking.search;
+    search->goal = near_make(own_distance(search, work), 0) | UINT32_MAX;
 }
 
 bool graph_is_linking(const struct vector_graph *graph)

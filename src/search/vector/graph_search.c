@@ -135,7 +135,7 @@ bool graph_search_level(struct graph_search *search, size_t reach, int64_t *work
     for (;;) {
         size_t end = MIN(search->count, reach);
         while (search->next < end && (search->beam[search->next] & EXPANDED)) search->next++;
-        if (search->next >= end) return true;
+        if (search->next >= end || graph_search_is_at_goal(search)) return true;
         search->beam[search->next] |= EXPANDED;
         expand(search, near_number(search->beam[search->next++]), work);
         if (*work <= 0) return false;

@@ -3,7 +3,7 @@
  *
  *     marking     finds the dead ones, and copies the last nodes into the gaps of earlier sweeps
  *     repairing   replaces each link to a removed node by one to a neighbour of that
- *     freeing     frees what nothing leads to any more, and links anew what has been cut off
+ *     freeing     frees what nothing leads to any more, and links anew what no search finds
  *
  * Searches go on meanwhile, since a removed node keeps its links until it is freed. */
 #include "search/vector/graph_internal.h"
@@ -27,14 +27,6 @@ static void retire(struct vector_graph *graph, uint32_t node, enum node_kind kin
     node_state(graph, node)->kind = kind;
     graph->node_count--;
     graph->change_count++;
-}
-
-static void remove_node(struct vector_graph *graph, uint32_t node)
-{
-    const uint32_t *links = node_links(graph, node, 0);
-    for (size_t i = links_count(links, links_max(graph, 0)); i-- > 0;)
-        node_state(graph, links[i])->may_be_unreached = true;
-    retire(graph, node, NODE_REMOVED);
 }
 
 /* A dead node stays for its duplicates, and takes the name of the first one. */
@@ -83,7 +75,7 @@ static bool mark(struct vector_graph *graph, uint32_t node, int64_t *work)
         take_duplicate(graph, node);
         return false;
     } else {
-        remove_node(graph, node);
+        retire(graph, node, NODE_REMOVED);
     }
     return true;
 }
@@ -145,8 +137,14 @@ static void replace_links(const struct vector_graph *graph, struct repair *repai
         nearest[i] = near_make(graph_distance(graph, repair->node, node, work), node);
     }
     near_sort(nearest, repair->candidate_count);
-    repair->count = graph_choose(graph, nearest, repair->candidate_count, repair->links,
-                                 repair->count, links_max(graph, repair->level), work);
+    struct link_choice choice = { .links = repair->links,
+                                  .count = repair->count,
+                                  .max = links_max(graph, repair->level),
+                                  .keeps_long_links = repair->level == 0 };
+    for (size_t i = 0; i < repair->count; i++)
+        choice.lengths[i] = graph_distance(graph, repair->node, repair->links[i], work);
+    graph_choose(graph, nearest, repair->candidate_count, &choice, work);
+    repair->count = choice.count;
     for (size_t i = 0; i < repair->candidate_count && repair->count < length; i++)
         if (is_new_link(repair, near_number(nearest[i])))
             repair->links[repair->count++] = near_number(nearest[i]);
@@ -168,11 +166,9 @@ static void repair_links(struct vector_graph *graph, uint32_t node, unsigned lev
     if (repair.count < length) queue_removed(graph, &repair, links, length);
     for (size_t i = 0; i < repair.removed_count && repair.candidate_count < CANDIDATES_MAX; i++)
         gather_neighbours(graph, &repair, repair.removed[i]);
-    replace_links(graph, &repair, length, work);
+    if (repair.candidate_count > 0) replace_links(graph, &repair, length, work);
     memset(links, 0xff, length * sizeof(*links));
     memcpy(links, repair.links, repair.count * sizeof(*links));
-    for (size_t i = 0; level == 0 && i < repair.count; i++)
-        node_state(graph, links[i])->may_be_unreached = false;
     *work -= 5 + (int64_t)length + 20 * (int64_t)repair.removed_count;
 }
 
@@ -193,6 +189,7 @@ static bool repair(struct vector_graph *graph, uint32_t node, int64_t *work)
         return false;
     }
     sweep->chain_at = NODE_NONE;
+    node_state(graph, node)->may_be_unreached = true;
     for (unsigned level = 0; level <= state.level; level++) repair_links(graph, node, level, work);
     if (sweep->highest == NODE_NONE || state.level > node_state(graph, sweep->highest)->level)
         sweep->highest = node;
@@ -219,10 +216,11 @@ static void free_or_relink(struct vector_graph *graph, uint32_t node, int64_t *w
     struct node_state *state = node_state(graph, node);
     struct vector vector;
     if (state->kind != NODE_LINKED) return;
-    bool is_cut_off = state->may_be_unreached || node_links(graph, node, 0)[0] == NODE_NONE;
+    /* Links to a node prove nothing: they may all come from a cluster that is cut off with it. */
+    bool may_be_cut_off = state->may_be_unreached || node_links(graph, node, 0)[0] == NODE_NONE;
     state->may_be_unreached = false;
     *work -= 1;
-    if (is_cut_off && node_find_vector(graph, node, &vector))
+    if (may_be_cut_off && node_find_vector(graph, node, &vector))
         graph_relink(graph, node, vector, work);
 }
 

@@ -176,10 +176,11 @@ void vector_store_build(struct vector_store *store, struct graph_policy policy, 
     struct store_graph *own = &store->graph;
     for (enum graph_task task; *work > 0 && (task = next_task(store, policy)) != TASK_NONE;) {
         int64_t before = *work;
+        bool is_for_sweep = task == TASK_SWEEP || (task == TASK_LINK && own->adding_id == 0);
         run_task(store, task, work);
         if (own->graph == NULL || !graph_is_linking(own->graph)) own->adding_id = 0;
         /* Neither side saves up, so neither has to wait long for the other. */
-        if (task == TASK_SWEEP)
+        if (is_for_sweep)
             own->sweep_credit = MAX(own->sweep_credit, 0) - (before - *work);
         else if (own->sweep_credit < 0 || (own->graph != NULL && graph_is_sweeping(own->graph)))
             own->sweep_credit += before - *work;

@@ -402,6 +402,47 @@ TEST_LOOP(deleting_a_cluster_between_others_hides_none_of_them, 14, 19)
     }
 }
 
+/* Such a cluster often has no node on an upper level, so only links of the lowest lead to it. */
+static void put_small_cluster(int first)
+{
+    move_centers(600);
+    put(first, K, NULL);
+}
+
+static double recall_in_small_cluster(void)
+{
+    settle();
+    move_centers(600);
+    return recall_of("*", "EF_RUNTIME 64 " BY_GRAPH);
+}
+
+TEST_LOOP(a_small_cluster_behind_a_deleted_one_is_found, 0, 8)
+{
+    start();
+    prng_init(&prng, (uint64_t)_i);
+    move_centers(0);
+    put(0, 1200, NULL);
+    move_centers(300);
+    put(1200, 300, NULL);
+    put_small_cluster(1500);
+    settle();
+    for (int i = 1200; i < 1500; i++) buffer_printf(&lines, "DEL k%d\r\n", i);
+    send_lines();
+    ck_assert_double_ge(recall_in_small_cluster(), 0.9);
+}
+
+TEST_LOOP(a_small_cluster_is_found_while_a_large_one_grows_and_is_replaced, 0, 4)
+{
+    start();
+    prng_init(&prng, (uint64_t)_i);
+    put_small_cluster(5000);
+    for (int round = 0; round < 30; round++) {
+        move_centers(0);
+        put(round * 200 % 2000, 200, NULL);
+        ck_assert_double_ge(recall_in_small_cluster(), 0.9);
+    }
+}
+
 /* The error of a long vector's code exceeds its whole product with a short query. */
 TEST(vectors_of_very_different_lengths_keep_their_recall_by_ip)
 {
