@@ -98,9 +98,6 @@ struct entry *call_find_untouched(struct call *call, const struct key *key);
 bool call_slot_is_served(struct call *call, unsigned slot);
 /* The same as a plain question. */
 bool call_is_slot_here(const struct call *call, unsigned slot);
-/* Sends a client of the ordinary port to the slot's owner by ASK, which it follows whatever slot it
- * has computed. False: no other node is known as the owner, and nothing was answered. */
-bool call_ask_owner(struct call *call, unsigned slot);
 
 /* Would a command with these flags run now, whatever its keys? False: answered why not. */
 bool call_is_allowed(struct call *call, uint32_t flags);

@@ -542,20 +542,6 @@ bool call_is_slot_here(const struct call *call, unsigned slot)
     return refusal.text[0] == '\0' && refusal.wait == WAIT_NONE;
 }
 
-bool call_ask_owner(struct call *call, unsigned slot)
-{
-    const struct permit *permit = &call->engine->permit;
-    enum slot_verdict verdict = permit->verdicts[slot];
-    if (!permit->is_cluster || call_origin(call) != ORIGIN_DIRECT) return false;
-    if (verdict == SLOT_UNASSIGNED || verdict == SLOT_SERVED || verdict == SLOT_MIGRATING_AWAY ||
-        verdict == SLOT_WAIT)
-        return false;
-    struct refusal refusal = { 0 };
-    redirect(permit, call->session, "ASK", (int32_t)slot, permit->routes[slot].owner, &refusal);
-    reply_error(call, refusal.text);
-    return true;
-}
-
 /* --- the state of the server ------------------------------------------------------------- */
 
 static bool session_is_listener(const struct session *session)

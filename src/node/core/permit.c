@@ -60,6 +60,15 @@ uint16_t permit_endpoint_port(const struct cluster_peer_view *peer, bool is_tls)
     return is_tls ? peer->address.port_other : peer->address.port;
 }
 
+void permit_print_endpoint(const struct node *node, const struct cluster_peer_view *peer, int kind,
+                           char text[ENDPOINT_TEXT_MAX])
+{
+    bool is_ip6 = kind == ENDPOINT_TCP6 || kind == ENDPOINT_TLS6;
+    bool is_tls = kind == ENDPOINT_TLS4 || kind == ENDPOINT_TLS6;
+    snprintf(text, ENDPOINT_TEXT_MAX, "%s:%u", permit_endpoint_host(node, peer, is_ip6),
+             permit_endpoint_port(peer, is_tls));
+}
+
 static void endpoints_refresh(struct node *node, struct permit *permit)
 {
     endpoints_free(permit);
@@ -71,11 +80,8 @@ static void endpoints_refresh(struct node *node, struct permit *permit)
         struct cluster_peer_view peer;
         cluster_peer_view(node->cluster, i, &peer);
         for (int kind = 0; kind < ENDPOINT_KIND_COUNT; kind++) {
-            bool is_ip6 = kind == ENDPOINT_TCP6 || kind == ENDPOINT_TLS6;
-            bool is_tls = kind == ENDPOINT_TLS4 || kind == ENDPOINT_TLS6;
-            char text[320];
-            snprintf(text, sizeof(text), "%s:%u", permit_endpoint_host(node, &peer, is_ip6),
-                     permit_endpoint_port(&peer, is_tls));
+            char text[ENDPOINT_TEXT_MAX];
+            permit_print_endpoint(node, &peer, kind, text);
             endpoints[i].texts[kind] = memory_copy_text(text);
         }
     }

@@ -14,6 +14,10 @@ void permit_fini(struct node *node);
 const char *permit_endpoint_host(const struct node *node, const struct cluster_peer_view *peer,
                                  bool is_ip6);
 uint16_t permit_endpoint_port(const struct cluster_peer_view *peer, bool is_tls);
+/* Both as "host:port", for a client of this enum endpoint_kind. */
+#define ENDPOINT_TEXT_MAX 320
+void permit_print_endpoint(const struct node *node, const struct cluster_peer_view *peer, int kind,
+                           char text[ENDPOINT_TEXT_MAX]);
 /* Recomputes the permit from the cluster view, the replication state and the configuration. */
 void permit_refresh(struct node *node);
 /* After a cluster core step, updates the permit: cluster state, lease, whether this node serves. */

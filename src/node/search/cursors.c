@@ -1,18 +1,20 @@
 /* Keeping, finding and expiring cursors. There are few, so they stand in a list. */
 #include "node/search/cursors.h"
 
+#include "base/digest.h"
 #include "base/error_text.h"
 #include "base/number.h"
+#include "cluster/view.h"
 #include "engine/acl/acl.h"
+#include "node/core/permit.h"
 #include "node/core/state.h"
 #include "node/search/query.h"
 #include "search/arguments.h"
 
 /* Ids are exact in the numbers of JavaScript and Lua, and Lua prints 14 digits of them. */
 #define ID_BITS 46
-/* An id with this bit has a slot of the cursor's node in the bits below, so that others can tell a
- * client where it is. */
-#define ID_HAS_SLOT ((uint64_t)SLOT_COUNT)
+/* In a cluster, these bits are a hash of the node's id, so that others know where the cursor is. */
+#define ID_NODE_MASK ((uint64_t)0xffff)
 
 struct search_cursor {
     struct list_link link;
@@ -83,13 +85,16 @@ static struct search_cursor *find_by_id(struct search_cursors *cursors, uint64_t
     return NULL;
 }
 
+static uint64_t node_bits_of(const struct cluster *cluster, size_t peer)
+{
+    return crc64(0, bytes_of(cluster_peer_id(cluster, peer)->hex, NODE_ID_SIZE)) & ID_NODE_MASK;
+}
+
 static uint64_t draw_id(const struct call *call)
 {
-    const struct permit *permit = engine_permit(call->engine);
-    const uint8_t *served =
-        permit->is_cluster ? memchr(permit->verdicts, SLOT_SERVED, SLOT_COUNT) : NULL;
-    uint64_t id = draw(call) >> (64 - ID_BITS) & ~(2 * ID_HAS_SLOT - 1);
-    return served != NULL ? id | ID_HAS_SLOT | (uint64_t)(served - permit->verdicts) : id;
+    const struct cluster *cluster = node_of(call)->cluster;
+    uint64_t id = draw(call) >> (64 - ID_BITS);
+    return cluster == NULL ? id : (id & ~ID_NODE_MASK) | node_bits_of(cluster, 0);
 }
 
 static uint64_t id_of_index(const struct node *node, uint32_t db, struct bytes name)
@@ -200,6 +205,24 @@ static bool belongs_to(const struct call *call, const struct search_cursor *curs
             cursor->index_id == id_of_index(node_of(call), cursor->db, name));
 }
 
+/* Cluster clients send FT.AGGREGATE and FT.CURSOR to different nodes. They follow ASK, whichever
+ * slot they have computed. A node with the id's bits never redirects, so there is no loop. */
+static bool redirect_to_cursor(struct call *call, uint64_t id)
+{
+    const struct node *node = node_of(call);
+    if (!call_spans_shards(call) || call->session->intercept.origin != ORIGIN_DIRECT) return false;
+    size_t index = 0, count = cluster_peer_count(node->cluster);
+    while (index < count && node_bits_of(node->cluster, index) != (id & ID_NODE_MASK)) index++;
+    if (index == 0 || index == count) return false;
+    struct cluster_peer_view peer;
+    cluster_peer_view(node->cluster, index, &peer);
+    if (peer.flags & (NODE_FAIL | NODE_HANDSHAKE | NODE_NOADDR)) return false;
+    char endpoint[ENDPOINT_TEXT_MAX];
+    permit_print_endpoint(node, &peer, call->session->endpoint_kind, endpoint);
+    reply_error_format(call, "ASK %d %s", (int)key_slot(call_arg(call, 2)), endpoint);
+    return true;
+}
+
 /* Another user's cursor looks like none. NULL: the call is answered. */
 static struct search_cursor *find_cursor(struct call *call, const char *missing)
 {
@@ -214,9 +237,7 @@ static struct search_cursor *find_cursor(struct call *call, const char *missing)
         if (!has_ended(node_of(call), cursor)) return cursor;
         cursor_destroy(cursors, cursor);
     }
-    /* Cluster clients send FT.AGGREGATE and FT.CURSOR to different nodes. */
-    bool may_be_elsewhere = cursor == NULL && id & ID_HAS_SLOT && call_spans_shards(call);
-    if (!may_be_elsewhere || !call_ask_owner(call, id % SLOT_COUNT)) reply_error(call, missing);
+    if (!redirect_to_cursor(call, id)) reply_error(call, missing);
     return NULL;
 }
 

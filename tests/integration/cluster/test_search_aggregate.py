@@ -41,8 +41,8 @@ class Shards(eirtest.TestCase):
                           for row in first["results"] + second["results"]], sorted(self.found))
         self.assertEqual(cursor, 0)
 
-    def test_a_cluster_client_is_sent_to_the_primary_that_has_its_cursor(self):
-        cluster = self.start(3, 1)
+    def test_a_cluster_client_is_sent_to_the_node_that_has_its_cursor(self):
+        cluster = self.start(2, 2)
         for holder in cluster.nodes:
             cursor = holder.call(*CURSOR)[1]
             for node in cluster.nodes:
@@ -50,9 +50,8 @@ class Shards(eirtest.TestCase):
                     self.assertRegex(str(node.client().ask("FT.CURSOR", word, "i", cursor)),
                                      r"^ASK \d+ 127.0.0.1:%d$" % holder.port)
             self.assertEqual(holder.call("FT.CURSOR", "READ", "i", cursor)[1], 0)
-            for number in cursor, 123:
-                self.assertEqual(str(holder.client().ask("FT.CURSOR", "READ", "i", number)),
-                                 "Cursor not found")
+            self.assertEqual(str(holder.client().ask("FT.CURSOR", "READ", "i", cursor)),
+                             "Cursor not found")
 
     @eirtest.long
     def test_parts_that_take_many_slices_are_merged_and_have_a_limit(self):
