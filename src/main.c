@@ -6,6 +6,7 @@
 #include "os/append.h"
 #include "os/daemon.h"
 #include "os/disk.h"
+#include "os/environment.h"
 #include "os/memory_limit.h"
 #include "os/pipe_file.h"
 #include "os/process.h"
@@ -19,8 +20,9 @@ static int print_version(void)
 {
     struct memory_stats stats;
     memory_stats_read(&stats);
-    printf("Eir server v=%s (compatible with Valkey %s) malloc=%s bits=64\n", EIR_VERSION,
-           VALKEY_VERSION, stats.allocator);
+    /* Test tools choose the features to use by the first number, or by that behind " v=". */
+    printf("Eir server v=%s eir_version=%s malloc=%s bits=64\n", VALKEY_VERSION, EIR_VERSION,
+           stats.allocator);
     return 0;
 }
 
@@ -33,6 +35,8 @@ static int print_usage(int code)
            "       eir-server -h or --help\n"
            "\n"
            "Every option of the configuration file may be given as --option value.\n"
+           "EIR_PASSWORD, or the file that EIR_PASSWORD_FILE names, gives requirepass.\n"
+           "Without a file in the command, that of EIR_CONFIG_FILE is read if it exists.\n"
            "With --check-config the server reads the configuration, opens the files that a start\n"
            "opens, says what is wrong, and exits with 0 or 1. It loads no data, writes nothing,\n"
            "opens no port, and may run beside the node.\n"
@@ -80,11 +84,25 @@ static void warn(void *context, bool is_grave, const char *message)
         log_notice("%s", message);
 }
 
+static bool read_password(struct buffer *password)
+{
+    struct buffer error = { 0 };
+    bool is_read = environment_password(password, &error);
+    if (!is_read) fprintf(stderr, "eir-server: %.*s\n", (int)error.size, error.data);
+    buffer_fini(&error);
+    return is_read;
+}
+
 static bool load(struct config *config, int count, char *const *words)
 {
+    struct buffer password = { 0 };
+    if (!read_password(&password)) return false;
     struct config_arguments arguments;
     struct config_error error;
     config_arguments_init(&arguments, count, words);
+    arguments.password = buffer_bytes(&password);
+    if (arguments.file == NULL && !arguments.wants_input && environment_config_file() != NULL)
+        arguments.file = memory_copy_text(environment_config_file());
     config_error_init(&error);
     struct buffer input = { 0 };
     if (arguments.wants_input) {
@@ -108,6 +126,7 @@ static bool load(struct config *config, int count, char *const *words)
     }
     os_disk_destroy(disk);
     buffer_fini(&input);
+    buffer_fini(&password);
     config_error_fini(&error);
     config_arguments_fini(&arguments);
     return is_loaded;
@@ -193,6 +212,8 @@ static int serve(struct config *config, struct face *face)
                VALKEY_VERSION, process_id());
     config_warnings(config, warn, NULL);
     warn_of_open_default(config);
+    if (config->daemonize && environment_needs_foreground())
+        log_warning("daemonize is ignored, because the container ends with this process");
     log_notice("Running mode=%s, port=%d.", config->cluster_enabled ? "cluster" : "standalone",
                (int)config_port(config, false));
     int code = server_run(config, log_file, face);

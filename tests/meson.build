@@ -46,6 +46,25 @@ if check_dep.found()
       args: ['-c', 'exec "$@" --seed "$(date +%s)000"', 'sh', search[1], search[2], search[3]],
       suite: ['sim', 'soak', search[0]], timeout: 3600)
   endforeach
+
+  # Histories that are known to fail: the simulator, the seed, its options, and the violation.
+  foreach known : [
+    # A new shard's first data record stalls, the power fails, and the AOF tears after a SELECT.
+    [deep_program, '1799140192300', ['--pinned', '--proxy', '--mode', 'consensus'],
+      'confirmed write lost'],
+    # One of four voters is gone, and the leader restarts between sending and saving a value that
+    # adds a voter. Nobody is elected.
+    [consensus_program, '1799153604799', [], 'progress: nothing commits'],
+    # In classic mode, a node gives up a better copy after 56 s instead of 60.
+    [sim_program, '3654',
+      ['--outage', '--no-consensus', '--primaries', '3', '--replicas', '1', '--histories', '1'],
+      'waits-for-data: row 5'],
+    # In classic mode without leases, a shard does not heal in time after an outage.
+    [deep_program, '4200', ['--outage', '--mode', 'classic'], 'heals-in-time: row 5'],
+  ]
+    test('sim/known-failure-' + known[1], python, suite: 'sim', timeout: 600,
+      args: [files('sim/known_failure.py'), known[3], known[0], '--seed', known[1], known[2]])
+  endforeach
 endif
 subdir('bench')
 subdir('fuzz')

@@ -28,7 +28,7 @@ jobs:
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # earlier releases are built from the history
+          fetch-depth: 0 # the last release is built from the history
           persist-credentials: false
       - uses: mamba-org/setup-micromamba@v2
         with:

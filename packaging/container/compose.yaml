@@ -2,25 +2,31 @@
 #
 #   docker build -t eir -f packaging/container/Containerfile .
 #   docker compose -f packaging/container/compose.yaml up --detach --wait
-#   docker compose -f packaging/container/compose.yaml exec node-1 valkey-cli -c
+#   docker compose -f packaging/container/compose.yaml exec node-1 docker-entrypoint.sh valkey-cli -c
 #
 # Clients in the same network connect to node-1:6379 or any other node. Each node serves /metrics, /live
-# and /ready on port 9121. No port is published on the host, and no password is set.
-name: eir
+# and /ready on port 9121. No port is published on the host: compose.host.yaml does that. For a password,
+# export EIR_PASSWORD; the entry point then gives it to valkey-cli too.
+#
+# The file .env names the project. For a second cluster, export another COMPOSE_PROJECT_NAME.
 
 x-node: &node
   image: eir
-  # The options of all nodes. Each service's command is appended.
+  environment: [EIR_PASSWORD]
+  # The options of all nodes. Each service's command is appended. In a network that two projects share, a
+  # seed may be the other project's node, and only the cluster's name tells them apart.
   entrypoint: >
-    docker-entrypoint.sh valkey-server --cluster-enabled yes
+    docker-entrypoint.sh valkey-server --cluster-enabled yes --cluster-name ${COMPOSE_PROJECT_NAME:-eir}
     --cluster-seeds node-1:6379 node-2:6379 node-3:6379 node-4:6379 node-5:6379 node-6:6379
     --cluster-shards 3 --cluster-replicas-per-shard 1 --cluster-rebalance yes
-  # Makes `up --wait` return once the cluster is up. The entry point gives valkey-cli the password, if any.
+  # Makes `up --wait` return once the cluster serves, and its replicas are in sync. A node that only waits
+  # for the others is ready too, but says in a second line why it does not serve.
   healthcheck:
-    test: docker-entrypoint.sh valkey-cli cluster info | grep -q cluster_state:ok
+    test: eir-cli --ready | tail -n 1 | grep -x ready
     interval: 2s
     timeout: 5s
     retries: 15
+    start_period: 10m
   restart: unless-stopped
   # The server saves its data before it exits.
   stop_grace_period: 5m

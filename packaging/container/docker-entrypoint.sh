@@ -6,7 +6,8 @@
 set -eu
 
 user=valkey
-configuration=/usr/local/etc/valkey/valkey.conf
+# The server reads this file, if it exists, unless its command names another.
+export EIR_CONFIG_FILE="${EIR_CONFIG_FILE-/usr/local/etc/valkey/valkey.conf}"
 
 warn() {
     echo "docker-entrypoint.sh: $*" >&2
@@ -22,6 +23,11 @@ case ${1##*/} in
     *) is_server=no ;;
 esac
 
+# A question needs no data, so it leaves the working directory alone.
+case $is_server:${2-} in
+    yes:-v | yes:--version | yes:-h | yes:--help) exec "$@" ;;
+esac
+
 # The word `cluster`, or EIR_CLUSTER in place of a server, runs a whole cluster for tests. eir-cli reads
 # the variables, as it does in the slim image.
 is_cluster=no
@@ -34,20 +40,25 @@ case $is_server:${EIR_CLUSTER:-no} in
     *) is_cluster=yes is_server=no ;;
 esac
 
-# Without arguments, use the configuration file at the standard path if there is one.
-if [ $is_server = yes ] && [ $# = 1 ] && [ -f "$configuration" ]; then
-    set -- "$1" "$configuration"
-fi
+# The container ends with the server, which therefore must ignore `daemonize yes`.
+[ $is_server = no ] || export EIR_FOREGROUND=yes EIR_READY_SOCKET="${EIR_READY_SOCKET:-eir}"
 
 # Make data files private to the server's user, unless the container was given its own umask.
 if [ "$(umask)" = 0022 ]; then umask 0077; fi
 
-# eir-cli reads the password, as it does in the slim image, and then runs the command that follows.
+# eir-cli reads the password's file, gives the password to valkey-cli too, and runs the command that follows.
 with_password=
 [ -z "${EIR_PASSWORD-}${EIR_PASSWORD_FILE-}" ] || with_password="eir-cli --entrypoint"
 
 # shellcheck disable=SC2086
 [ $is_server = yes ] || [ $is_cluster = yes ] || exec $with_password "$@"
+
+# The working directory is given to the server's user, but not for a dry run, and not if it is / or holds
+# somebody's project.
+may_take_over=yes
+[ "$(pwd)" != / ] || may_take_over=no
+for word in "$@"; do [ "$word" != --check-config ] || may_take_over=no; done
+for path in .git ./*/.git; do [ ! -e "$path" ] || may_take_over=no; done
 
 # Disable globbing: the unquoted variables below are only split at spaces.
 set -f
@@ -67,8 +78,8 @@ elif ! $as_user true 2> /dev/null; then
 fi
 
 # Files in a volume may belong to another user. Change links themselves (-h), because their targets may
-# be outside the volume. Skip this if the working directory is /.
-if [ -n "$as_user" ] && [ "$(pwd)" != / ] &&
+# be outside the volume.
+if [ -n "$as_user" ] && [ $may_take_over = yes ] &&
     ! find . ! -user "$user" -exec chown -h "$user" {} + 2> /dev/null; then
     warn "cannot change the owner of some files in $(pwd) to $user"
 fi

@@ -1,12 +1,18 @@
 #!/bin/sh
-# The image's health check. A container that runs the test cluster is healthy while all slots are served.
-#
-# Any other command passes: the ports, passwords and certificates of a server are not known here.
+# The image's health check. A server is healthy while its /ready says so, and the test cluster while all
+# its slots are served. A container that runs any other command passes.
 set -eu
 
-# Process 1 is the entry point at first, and stays an init process under `docker run --init`.
-case ${EIR_CLUSTER:-no}:$(tr '\0' ' ' < /proc/1/cmdline) in
-    *'docker-entrypoint.sh cluster '* | *'eir-cli --entrypoint '*) ;;
-    [Nn][Oo]:* | [Ff]alse:* | FALSE:* | 0:*) exit ;;
+# Process 1 may also be a shell that will start the server, or the init process of `docker run --init`.
+server='(eir|valkey|redis)-server'
+entry='docker-entrypoint.sh'
+start="(-c|--|;|&&|exec) +(env +)?([^ ]+=[^ ]* +)*([^ ]*/)?(($entry +)?${server}[ ;]|$entry +-)"
+if grep -qsxE "$server|docker-entrypoi" /proc/[0-9]*/comm ||
+    tr '\0\n' ' ;' < /proc/1/cmdline |
+    grep -qE "($entry cluster|eir-cli --entrypoint) |$start"; then
+    exec eir-cli --ready
+fi
+case ${EIR_CLUSTER:-no} in
+    [Nn][Oo] | [Ff]alse | FALSE | 0) ;;
+    *) exec eir-cli --ready ;;
 esac
-exec eir-cli --cluster local status --check

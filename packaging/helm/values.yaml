@@ -37,6 +37,7 @@ proxy:
   enabled: false
   port: 6380
   # Databases in which MGET, MSET, DEL and the like may span shards, for caches: numbers and ranges.
+  # Leave out 0, which a client gets without asking.
   splitDatabases: ""
   # HOST:PORT at which clients outside Kubernetes reach this port. With it, the port serves cluster clients too.
   announce: ""
@@ -185,6 +186,9 @@ serviceMonitor:
   enabled: false
   interval: 15s
   labels: {}
+  # A Secret with the keys `username` and `password`, with which Prometheus gets the names of search indexes.
+  # They travel without TLS, so give that user of auth.usersSecret only `%R~* +ft._list`.
+  loginSecret: ""
 
 # The project's alert rules, for the targets of this release's ServiceMonitor.
 prometheusRule:

@@ -4,6 +4,7 @@
 #include "admin/cluster_announced.h"
 #include "admin/cluster_events.h"
 #include "admin/cluster_health.h"
+#include "admin/cluster_keys.h"
 #include "admin/cluster_moves.h"
 #include "admin/cluster_orders.h"
 #include "admin/cluster_replies.h"
@@ -417,41 +418,6 @@ static void run_keyslot(struct call *call)
     reply_integer(call, keyspace_slot_of(call->keyspace, db, call_arg(call, 2)));
 }
 
-static void run_countkeysinslot(struct call *call)
-{
-    struct node *node = node_of(call);
-    int64_t slot;
-    if (!call_integer(call, 2, &slot)) return;
-    if (slot < 0 || slot >= SLOT_COUNT) {
-        reply_error(call, "ERR Invalid slot");
-        return;
-    }
-    reply_integer(call, (int64_t)keyspace_slot_count(node->keyspace, (uint32_t)call->session->db,
-                                                     (uint32_t)slot));
-}
-
-static void reply_entry_key(void *context, const struct entry *entry)
-{
-    reply_bytes(context, entry_key(entry));
-}
-
-static void run_getkeysinslot(struct call *call)
-{
-    struct node *node = node_of(call);
-    int64_t slot;
-    int64_t wanted;
-    if (!call_integer(call, 2, &slot) || !call_integer(call, 3, &wanted)) return;
-    if (slot < 0 || slot >= SLOT_COUNT || wanted < 0) {
-        reply_error(call, "ERR Invalid slot or number of keys");
-        return;
-    }
-    uint32_t db = (uint32_t)call->session->db;
-    size_t there = keyspace_slot_count(node->keyspace, db, (uint32_t)slot);
-    size_t count = MIN(there, (size_t)wanted);
-    reply_array(call, count);
-    keyspace_visit_slot(node->keyspace, db, (uint32_t)slot, count, reply_entry_key, call);
-}
-
 static const char *const help_lines[] = {
     "COUNTKEYSINSLOT <slot>",
     "    Return the number of keys in <slot>.",
@@ -607,7 +573,8 @@ static const struct command cluster_commands[] = {
           "are created once the node is marked as failed.", .tips = "nondeterministic_output",
       .history = "9.0.0 Ignore additional failure reports for a node which has been "
           "marked as failed." },
-    { .name = "countkeysinslot", .run = run_countkeysinslot, .arity = 3, .flags = CMD_STALE,
+    { .name = "countkeysinslot", .run = cluster_run_countkeysinslot, .arity = 3,
+      .flags = CMD_STALE,
       .group = GROUP_CLUSTER, .args = "slot:integer", .since = "3.0.0", .complexity = "O(1)",
       .summary = "Returns the number of keys in a hash slot." },
     { .name = "delslots", .run = run_delslots, .arity = -3,
@@ -638,7 +605,7 @@ static const struct command cluster_commands[] = {
       .flags = ORDER_FLAGS, .group = GROUP_CLUSTER,
       .args = "node-id", .since = "3.0.0", .complexity = "O(1)",
       .summary = "Removes a node from the nodes table." },
-    { .name = "getkeysinslot", .run = run_getkeysinslot, .arity = 4, .flags = CMD_STALE,
+    { .name = "getkeysinslot", .run = cluster_run_getkeysinslot, .arity = 4, .flags = CMD_STALE,
       .group = GROUP_CLUSTER, .args = "slot:integer count:integer", .since = "3.0.0",
       .complexity = "O(N) where N is the number of requested keys",
       .summary = "Returns the key names in a hash slot.", .tips = "nondeterministic_output" },
@@ -804,7 +771,7 @@ static const struct command cluster_commands[] = {
       .summary = "Returns the id, ip and port by which each node is known to the other nodes." },
     { .name = "indexes", .run = cluster_run_indexes, .arity = 2, .flags = CMD_STALE,
       .group = GROUP_CLUSTER, .since = "9.1.0", .complexity = "O(N) for N indexes", .is_ours = true,
-      .summary = "Returns this node's search indexes, each with its documents, bytes and digest." },
+      .summary = "Returns the node's search indexes that the user may read, with their sizes." },
     { .name = "health", .run = cluster_run_health, .arity = 2,
       .flags = CMD_LOADING | CMD_STALE, .group = GROUP_CLUSTER,
       .since = "9.1.0", .complexity = "O(N) where N is the total number of Cluster nodes",
@@ -959,8 +926,8 @@ static const char *refused_in_one_shard(struct call *call, void (*run)(struct ca
         return ONE_SHARD "slots cannot be moved";
     if (run == cluster_run_scale && number_parse(call_arg(call, 3), &shards) && shards > 1)
         return ONE_SHARD "only the number of replicas can be changed";
-    if (run == run_flushslot || run == run_countkeysinslot || run == run_getkeysinslot ||
-        run == run_slot_stats)
+    if (run == run_flushslot || run == cluster_run_countkeysinslot ||
+        run == cluster_run_getkeysinslot || run == run_slot_stats)
         return "ERR With cluster-client-mode standalone, keys are not kept by slot";
     return NULL;
 }

@@ -2,11 +2,12 @@
 #include "admin/cluster_health.h"
 
 #include "admin/info.h"
-#include "base/index_share.h"
 #include "cluster/recovery_view.h"
 #include "cluster/view.h"
+#include "index_format/share.h"
 #include "node/bus/health_watch.h"
 #include "node/core/state.h"
+#include "node/search/commands.h"
 #include "search/stored.h"
 
 static void reply_text_field(struct call *call, const char *name, const char *text)
@@ -106,23 +107,26 @@ static void reply_copy(struct call *call)
 void cluster_run_indexes(struct call *call)
 {
     const struct node *node = node_of(call);
-    struct buffer shares = { 0 };
-    stored_write_shares(node->catalog, node->keyspace, &shares);
-    reply_array(call, catalog_count(node->catalog));
-    struct bytes list = buffer_bytes(&shares);
-    for (struct index_share share; index_shares_next(&list, &share);) {
+    struct output_mark mark = resp_begin(call->writer);
+    size_t count = 0;
+    for (size_t at = 0; at < catalog_count(node->catalog); at++) {
+        const struct catalog_entry *entry = catalog_at(node->catalog, at);
+        if (!index_may_be_named(call, entry)) continue;
+        count++;
+        struct index_share share = stored_share(entry, node->keyspace);
         const char *const names[] = { "db", "pinned", "documents", "bytes", "digest" };
         const uint64_t values[] = { share.db, share.is_pinned, share.document_count, share.bytes,
                                     share.digest };
         reply_map(call, 1 + COUNT_OF(names));
-        reply_text(call, "name");
-        reply_bytes(call, share.name);
+        struct buffer name = { 0 };
+        index_name_shorten(share.name, &name);
+        reply_buffer_field(call, "name", &name);
         for (size_t i = 0; i < COUNT_OF(names); i++) {
             reply_text(call, names[i]);
             reply_integer(call, (int64_t)values[i]);
         }
     }
-    buffer_fini(&shares);
+    resp_end_array(call->writer, mark, count);
 }
 
 void cluster_run_health(struct call *call)

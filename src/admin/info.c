@@ -85,8 +85,6 @@ static void print_sections(struct node *node, const struct bytes *words, size_t 
             buffer_append(into, *all_shards);
         else
             sections[at].print(node, &sink);
-        /* Programs for Eir 0.4 find the fields of the next section here, without asking for it. */
-        if (sections[at].print == info_modules && !(wanted & 2u << at)) info_json(node, &sink);
     }
 }
 

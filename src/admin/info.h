@@ -17,6 +17,7 @@
 
 struct node;
 struct node_io_stats;
+struct visitor;
 
 struct info_row {
     const char *name; /* of the field; NULL: INFO has none */
@@ -48,6 +49,7 @@ struct info_row {
 struct info_sink {
     struct buffer *info;      /* NULL: the page is filled */
     struct metric_page *page; /* NULL: INFO is printed */
+    const struct visitor *visitor; /* who reads the page */
     bool hides_cluster;       /* from this reader: see call_sees_cluster */
     bool hides_primary;       /* see call_sees_primary */
     bool is_for_proxy;        /* to this reader the whole cluster is one primary */

@@ -1,27 +1,33 @@
 /* The section Search of INFO, and the metrics of each index.
  *
- * A client chooses an index's name, so INFO shows only sums. FT.INFO has the rest. */
+ * A client chooses an index's name, so INFO shows only sums. FT.INFO has the rest.
+ *
+ * A scraper that may not learn an index's name still gets its series, so that alerts work without a
+ * login. An empty name and a number that this process has given the index then tell them apart. */
 #include "admin/info.h"
 
+#include "admin/visitor.h"
+#include "index_format/share.h"
 #include "node/search/cursors.h"
 #include "node/search/graph_cache_file.h"
 #include "node/search/search.h"
 #include "search/catalog.h"
 #include <stdio.h>
 
-/* A label repeats in every sample, so it has at most so many bytes of a name. */
-#define LABEL_NAME_SIZE_MAX 200
-
-/* A label's value ends at a zero byte, so that one is escaped here. The page escapes the others. */
+/* A label repeats in every sample, so a long name is shortened. Its value ends at a zero byte, so
+ * that one is escaped here. The page escapes the others. */
 static void spell_name(struct bytes name, struct buffer *into)
 {
-    for (size_t i = 0; i < MIN(name.size, (size_t)LABEL_NAME_SIZE_MAX); i++) {
-        if (name.data[i] == '\0')
+    struct buffer shortened = { 0 };
+    index_name_shorten(name, &shortened);
+    for (size_t i = 0; i < shortened.size; i++) {
+        if (shortened.data[i] == '\0')
             buffer_append_text(into, "\\x00");
         else
-            buffer_append_byte(into, name.data[i]);
+            buffer_append_byte(into, shortened.data[i]);
     }
     buffer_append_byte(into, '\0');
+    buffer_fini(&shortened);
 }
 
 static void measure_index(const struct catalog_entry *entry, struct info_sink *sink)
@@ -37,17 +43,23 @@ static void measure_index(const struct catalog_entry *entry, struct info_sink *s
           GAUGE("eir_search_index_stale_keys", "Changed keys that the index has yet to read") },
         { NULL, REAL(stats.backfill_share, 2),
           GAUGE("eir_search_index_backfill_ratio", "Progress of the backfill; 1 when complete") },
+        { NULL, INT(stats.is_paused),
+          GAUGE("eir_search_index_paused", "1 while the backfill has paused for want of memory") },
         { NULL, INT(stats.query_count),
           COUNTER("eir_search_index_queries_total", "Queries of the index") },
         { NULL, INT(stats.failure_count),
           COUNTER("eir_search_index_failures_total", "Times that a key could not be indexed") },
     };
-    char db[16];
+    char db[16], number[24];
     (void)snprintf(db, sizeof(db), "db%u", catalog_db(entry));
+    (void)snprintf(number, sizeof(number), "%llu", (unsigned long long)catalog_id(entry));
     struct buffer name = { 0 };
-    spell_name(catalog_definition(entry)->name, &name);
-    const struct metric_label labels[] = { { "db", db }, { "index", name.data } };
-    info_label(sink, labels, COUNT_OF(labels));
+    bool is_named = visitor_may_name(sink->visitor, entry);
+    spell_name(is_named ? catalog_definition(entry)->name : BYTES(""), &name);
+    const struct metric_label labels[] = { { "db", db },
+                                           { "index", name.data },
+                                           { "number", number } };
+    info_label(sink, labels, COUNT_OF(labels) - is_named);
     info_add(sink, rows, COUNT_OF(rows));
     info_label(sink, NULL, 0);
     buffer_fini(&name);

@@ -32,7 +32,5 @@ void info_waits(struct node *node, struct info_sink *sink)
         bool is_used = totals.clients > 0 || totals.requests > 0 || totals.waited_ms > 0;
         if (is_used || sink->page != NULL) print_reason(sink, wait_row(reason)->name, totals);
     }
-    /* No request waits for a snapshot any more, but releases up to 0.5 had these series. */
-    if (sink->page != NULL) print_reason(sink, "snapshot", (struct wait_totals){ 0 });
     info_label(sink, NULL, 0);
 }

@@ -108,9 +108,9 @@ static void print_options(const struct node *node, struct info_sink *sink)
 }
 /* clang-format on */
 
-struct metric_page *metrics_take(struct node *node)
+struct metric_page *metrics_take(struct node *node, const struct visitor *visitor)
 {
-    struct info_sink sink = { .page = metric_page_create() };
+    struct info_sink sink = { .page = metric_page_create(), .visitor = visitor };
     info_add(&sink, &is_up, 1);
     print_instance(node, &sink);
     info_measure(node, &sink);

@@ -5,8 +5,9 @@
 #include "admin/metric_text.h"
 
 struct node;
+struct visitor;
 
-struct metric_page *metrics_take(struct node *node);
+struct metric_page *metrics_take(struct node *node, const struct visitor *visitor);
 /* The page for a node whose event loop has been unresponsive for `silent_ms`. Needs no node. */
 struct metric_page *metrics_while_blocked(time_ms silent_ms);
 

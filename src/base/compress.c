@@ -62,7 +62,7 @@ struct packer {
 
 static enum err packer_emit(struct packer *packer, size_t made)
 {
-    ensure(!LZ4F_isError(made)); /* there is room for the worst case */
+    if (LZ4F_isError(made)) return ERR_INVALID;
     struct bytes bytes = bytes_of(packer->room, packer->size + made);
     packer->size = 0;
     return packer->to->write(packer->to, bytes);
@@ -75,10 +75,11 @@ static enum err zstd_write(struct packer *packer, struct bytes bytes, ZSTD_EndDi
     for (size_t left = 1; !err && left > 0;) {
         ZSTD_outBuffer output = { packer->room + packer->size, packer->capacity - packer->size, 0 };
         left = ZSTD_compressStream2(packer->zstd, &output, &input, end);
-        ensure(!ZSTD_isError(left));
+        /* libzstd takes its memory at the first write. */
+        if (ZSTD_getErrorCode(left) == ZSTD_error_memory_allocation) return ERR_NO_MEMORY;
+        if (ZSTD_isError(left)) return ERR_INVALID;
         if (output.pos > 0) err = packer_emit(packer, output.pos);
     }
-    ensure(err || input.pos == input.size);
     return err;
 }
 
@@ -97,22 +98,22 @@ static enum err packer_write(struct sink *sink, struct bytes bytes)
     return err;
 }
 
-static void lz4_begin(struct packer *packer)
+static bool lz4_begin(struct packer *packer)
 {
-    size_t made = LZ4F_createCompressionContext(&packer->context, LZ4F_VERSION);
-    ensure(!LZ4F_isError(made));
-    made = LZ4F_compressBegin(packer->context, packer->room + packer->size,
-                              packer->capacity - packer->size, &frame_form);
-    ensure(!LZ4F_isError(made));
+    if (LZ4F_isError(LZ4F_createCompressionContext(&packer->context, LZ4F_VERSION))) return false;
+    size_t made = LZ4F_compressBegin(packer->context, packer->room + packer->size,
+                                     packer->capacity - packer->size, &frame_form);
+    if (LZ4F_isError(made)) return false;
     packer->size += made;
+    return true;
 }
 
-static void zstd_begin(struct packer *packer)
+static bool zstd_begin(struct packer *packer)
 {
     ZSTD_CCtx *zstd = packer->zstd = ZSTD_createCCtx();
-    ensure(zstd != NULL);
-    ensure(!ZSTD_isError(ZSTD_CCtx_setParameter(zstd, ZSTD_c_compressionLevel, ZSTD_LEVEL)));
-    ensure(!ZSTD_isError(ZSTD_CCtx_setParameter(zstd, ZSTD_c_checksumFlag, 1)));
+    return zstd != NULL &&
+           !ZSTD_isError(ZSTD_CCtx_setParameter(zstd, ZSTD_c_compressionLevel, ZSTD_LEVEL)) &&
+           !ZSTD_isError(ZSTD_CCtx_setParameter(zstd, ZSTD_c_checksumFlag, 1));
 }
 
 struct sink *packer_create(enum packed_kind kind, enum codec codec, struct sink *to)
@@ -125,11 +126,9 @@ struct sink *packer_create(enum packed_kind kind, enum codec codec, struct sink 
     const char envelope[] = { 'V', 'C', 'S', ENVELOPE_VERSION, (char)codec, 0, (char)kind };
     memcpy(packer->room, envelope, ENVELOPE_SIZE);
     packer->size = ENVELOPE_SIZE;
-    if (codec == CODEC_ZSTD)
-        zstd_begin(packer);
-    else
-        lz4_begin(packer);
-    return &packer->sink;
+    if (codec == CODEC_ZSTD ? zstd_begin(packer) : lz4_begin(packer)) return &packer->sink;
+    packer_destroy(&packer->sink);
+    return NULL;
 }
 
 enum err packer_end(struct sink *sink)
@@ -152,6 +151,9 @@ void packer_destroy(struct sink *sink)
 }
 
 /* ---- reading a frame ---- */
+
+/* This fault is told apart, because it is no reason to repair or discard a file. */
+static const char no_memory[] = "no memory to decompress";
 
 struct unpacker {
     enum packed_kind kind;
@@ -201,18 +203,15 @@ static const char *envelope_fault(const char *envelope, enum packed_kind kind)
     return envelope[6] == (char)kind ? NULL : "unexpected kind of compressed data";
 }
 
-static void frame_begin(struct unpacker *unpacker)
+static bool frame_begin(struct unpacker *unpacker)
 {
-    if (unpacker->envelope[4] == CODEC_ZSTD) {
-        unpacker->zstd = ZSTD_createDCtx();
-        ensure(unpacker->zstd != NULL);
-        ensure(!ZSTD_isError(
-            ZSTD_DCtx_setParameter(unpacker->zstd, ZSTD_d_windowLogMax, ZSTD_WINDOW_LOG_MAX)));
-    } else {
-        ensure(!LZ4F_isError(LZ4F_createDecompressionContext(&unpacker->context, LZ4F_VERSION)));
-    }
     unpacker->room = memory_alloc(PIECE_SIZE);
     unpacker->state = UNPACKER_IN_FRAME;
+    if (unpacker->envelope[4] == CODEC_LZ4)
+        return !LZ4F_isError(LZ4F_createDecompressionContext(&unpacker->context, LZ4F_VERSION));
+    ZSTD_DCtx *zstd = unpacker->zstd = ZSTD_createDCtx();
+    return zstd != NULL &&
+           !ZSTD_isError(ZSTD_DCtx_setParameter(zstd, ZSTD_d_windowLogMax, ZSTD_WINDOW_LOG_MAX));
 }
 
 /* "VALKEY" begins like "VCS": bytes of earlier calls that turn out to be plain are the piece. */
@@ -232,8 +231,9 @@ static enum err take_envelope(struct unpacker *unpacker, struct bytes *input, st
 
     unpacker->fault = envelope_fault(unpacker->envelope, unpacker->kind);
     if (unpacker->fault != NULL) return ERR_UNSUPPORTED;
-    frame_begin(unpacker);
-    return ERR_NONE;
+    if (frame_begin(unpacker)) return ERR_NONE;
+    unpacker->fault = no_memory;
+    return ERR_NO_MEMORY;
 }
 
 /* What one call of a library has done. */
@@ -249,7 +249,10 @@ static struct step lz4_step(struct unpacker *unpacker, struct bytes input)
     size_t wanted = LZ4F_decompress(unpacker->context, unpacker->room, &step.made, input.data,
                                     &step.taken, NULL);
     step.has_ended = wanted == 0;
-    if (LZ4F_isError(wanted)) step.fault = "corrupt LZ4 data";
+    if (!LZ4F_isError(wanted)) return step;
+    /* The shared library tells its errors only by name. */
+    bool lacks_memory = strcmp(LZ4F_getErrorName(wanted), "ERROR_allocation_failed") == 0;
+    step.fault = lacks_memory ? no_memory : "corrupt LZ4 data";
     return step;
 }
 
@@ -261,6 +264,8 @@ static struct step zstd_step(struct unpacker *unpacker, struct bytes input)
     struct step step = { .taken = from.pos, .made = to.pos, .has_ended = wanted == 0 };
     if (ZSTD_getErrorCode(wanted) == ZSTD_error_frameParameter_windowTooLarge)
         step.fault = "compressed by zstd with a window of more than 32 MiB";
+    else if (ZSTD_getErrorCode(wanted) == ZSTD_error_memory_allocation)
+        step.fault = no_memory;
     else if (ZSTD_isError(wanted))
         step.fault = "corrupt zstd data";
     return step;
@@ -275,7 +280,7 @@ static enum err take_frame(struct unpacker *unpacker, struct bytes *input, struc
         struct step step =
             unpacker->zstd != NULL ? zstd_step(unpacker, *input) : lz4_step(unpacker, *input);
         unpacker->fault = step.fault;
-        if (step.fault != NULL) return ERR_MALFORMED;
+        if (step.fault != NULL) return step.fault == no_memory ? ERR_NO_MEMORY : ERR_MALFORMED;
         *input = bytes_from(*input, step.taken);
         *piece = bytes_of(unpacker->room, step.made);
         unpacker->may_hold_more = step.made == PIECE_SIZE;

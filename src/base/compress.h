@@ -24,7 +24,8 @@ enum packed_kind { PACKED_SNAPSHOT = 1, PACKED_STREAM = 2 };
 enum codec { CODEC_NONE, CODEC_LZ4, CODEC_ZSTD };
 
 /* A sink that compresses into `to`, which it borrows. It keeps nothing back: the other side can
- * read all that was written so far, so write much at once. */
+ * read all that was written so far, so write much at once. NULL if the library lacks memory.
+ * liblz4 needs none after that, and promises that writing then succeeds. */
 struct sink *packer_create(enum packed_kind kind, enum codec codec, struct sink *to);
 /* Writes the end of the frame. */
 NODISCARD enum err packer_end(struct sink *sink);

@@ -5,8 +5,11 @@
 #ifndef EIR_BASE_DATA_PING_H
 #define EIR_BASE_DATA_PING_H
 
-#include "base/index_record.h"
 #include "base/restore_mark.h"
+
+/* The text after the prefix belongs to the layer index_format. */
+#define INDEX_RECORD_FIELD  "eir-index"
+#define INDEX_RECORD_PREFIX INDEX_RECORD_FIELD ":"
 
 static inline bool ping_carries_index(const struct bytes *argv, size_t argc)
 {

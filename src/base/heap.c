@@ -2,6 +2,7 @@
 #include "base/heap.h"
 
 #include "base/ensure.h"
+#include "base/heap_array.h"
 #include "base/memory.h"
 
 void heap_init(struct heap *heap)
@@ -27,37 +28,28 @@ void heap_node_init(struct heap_node *node)
     *node = (struct heap_node){ .due_ms = TIME_NEVER, .index = HEAP_INDEX_NONE };
 }
 
-static void put(struct heap *heap, uint32_t index, struct heap_place place)
+static inline bool is_earlier(const void *a, const void *b, void *context)
 {
-    heap->places[index] = place;
-    place.node->index = index;
+    const struct heap_place *left = a, *right = b;
+    return left->due_ms < right->due_ms;
 }
 
-static void sift_up(struct heap *heap, uint32_t index)
+static inline void note_index(const void *item, size_t at)
 {
-    struct heap_place place = heap->places[index];
-    while (index > 0) {
-        uint32_t parent = (index - 1) / 2;
-        if (heap->places[parent].due_ms <= place.due_ms) break;
-        put(heap, index, heap->places[parent]);
-        index = parent;
-    }
-    put(heap, index, place);
+    const struct heap_place *place = item;
+    place->node->index = (uint32_t)at;
 }
 
-static void sift_down(struct heap *heap, uint32_t index)
+/* Fills the gap at `index`, and moves the place up or down from there. */
+static void settle(struct heap *heap, uint32_t index, struct heap_place place)
 {
-    struct heap_place place = heap->places[index];
-    for (;;) {
-        uint32_t child = 2 * index + 1;
-        if (child >= heap->count) break;
-        if (child + 1 < heap->count && heap->places[child + 1].due_ms < heap->places[child].due_ms)
-            child++;
-        if (heap->places[child].due_ms >= place.due_ms) break;
-        put(heap, index, heap->places[child]);
-        index = child;
-    }
-    put(heap, index, place);
+    const struct heap_array array = { .items = heap->places,
+                                      .item_size = sizeof(place),
+                                      .count = heap->count,
+                                      .is_above = is_earlier,
+                                      .on_put = note_index };
+    heap_lift(array, index, &place);
+    if (place.node->index == index) heap_sink(array, index, &place);
 }
 
 void heap_set(struct heap *heap, struct heap_node *node, time_ms due_ms)
@@ -78,9 +70,8 @@ void heap_set(struct heap *heap, struct heap_node *node, time_ms due_ms)
         return;
     }
     ensure(heap->places[node->index].node == node);
-    node->due_ms = heap->places[node->index].due_ms = due_ms;
-    sift_up(heap, node->index);
-    sift_down(heap, node->index);
+    node->due_ms = due_ms;
+    settle(heap, node->index, (struct heap_place){ due_ms, node });
 }
 
 void heap_remove(struct heap *heap, struct heap_node *node)
@@ -90,11 +81,7 @@ void heap_remove(struct heap *heap, struct heap_node *node)
     ensure(heap->places[node->index].node == node);
 
     struct heap_place last = heap->places[--heap->count];
-    if (last.node != node) {
-        put(heap, node->index, last);
-        sift_up(heap, last.node->index);
-        sift_down(heap, last.node->index);
-    }
+    if (last.node != node) settle(heap, node->index, last);
     node->index = HEAP_INDEX_NONE;
 }
 

@@ -571,16 +571,22 @@ static bool should_leave(const void *object)
     return slabs.vacating.state == SLABS_LEAVING && region_of(object)->is_leaving;
 }
 
+/* Purging looks again only where more lies idle than at its last look, and a pass leaves less. But
+ * the pass has also turned scattered holes into free pages: in a region that an immovable object
+ * keeps, and in one that was opened for the last few objects. So purging must forget that look. */
 bool slabs_vacate_end(void)
 {
     struct vacating *vacating = &slabs.vacating;
     if (vacating->state != SLABS_ALL_STAY) vacating->next = 0;
     vacating->state = SLABS_ALL_STAY;
     for (int i = 0; i < REGIONS_A_STEP && vacating->next < slabs.region_count; i++) {
-        struct region *region = slabs.all[vacating->next++].region;
-        if (region->is_leaving) region_return(region);
+        struct region_record *record = &slabs.all[vacating->next++];
+        if (record->region->is_leaving || record->region->free_pages != 0) record->idle_floor = 0;
+        if (record->region->is_leaving) region_return(record->region);
     }
-    return vacating->next >= slabs.region_count;
+    if (vacating->next < slabs.region_count) return false;
+    slabs.purging.idle_floor = 0;
+    return true;
 }
 
 void *slabs_page_vacate(void *page)

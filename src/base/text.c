@@ -50,6 +50,63 @@ size_t text_character_size(struct bytes text)
     return size;
 }
 
+/* Whatever is doubtful is refused. A wrong guess would start a server with a password that nobody
+ * knows. */
+const char *text_find_password(struct bytes text, struct bytes *password)
+{
+    if (text_is_utf16(text) && text.size % 2 == 0) return "the file " TEXT_IS_UTF16;
+    if (bytes_index_of(text, '\0') >= 0) return "the file has a zero byte";
+    *password = BYTES_EMPTY;
+    for (struct bytes line; text_next_line(&text, &line);) {
+        line = text_skip_bom(line);
+        if (bytes_trim(line).size == 0) continue;
+        if (password->size > 0) return "the file has several lines: keep only the password";
+        *password = line;
+    }
+    /* An empty password would admit everybody. */
+    if (password->size == 0) return "the file is empty";
+    if (bytes_trim(*password).size != password->size)
+        return "the password begins or ends with white space: remove that";
+    return NULL;
+}
+
+/* Takes one valid character beyond ASCII. The joiners U+200C and U+200D are not listed, because
+ * Persian, Indic scripts and emoji need them. */
+static bool is_visible(struct bytes character)
+{
+    static const struct {
+        uint32_t first, last;
+    } hidden[] = {
+        { 0x80, 0x9f },     { 0xad, 0xad },     { 0x61c, 0x61c },     { 0x180e, 0x180e },
+        { 0x200b, 0x200b }, { 0x200e, 0x200f }, { 0x2028, 0x202e },   { 0x2060, 0x206f },
+        { 0xfeff, 0xfeff }, { 0xfff9, 0xfffb }, { 0xe0000, 0xe007f },
+    };
+    const unsigned char *at = (const unsigned char *)character.data;
+    uint32_t point = at[0] & 0x7fu >> character.size;
+    for (size_t i = 1; i < character.size; i++) point = point << 6 | (at[i] & 0x3fu);
+    for (size_t i = 0; i < COUNT_OF(hidden); i++)
+        if (point >= hidden[i].first && point <= hidden[i].last) return false;
+    return true;
+}
+
+void text_append_quoted(struct buffer *into, struct bytes text)
+{
+    struct buffer quoted = { 0 };
+    buffer_append_byte(into, '"');
+    while (text.size > 0) {
+        struct bytes character = bytes_of(text.data, MAX(text_character_size(text), (size_t)1));
+        text = bytes_from(text, character.size);
+        if (character.size == 1 || !is_visible(character)) {
+            buffer_clear(&quoted);
+            buffer_append_quoted(&quoted, character);
+            character = bytes_of(quoted.data + 1, quoted.size - 2);
+        }
+        buffer_append(into, character);
+    }
+    buffer_append_byte(into, '"');
+    buffer_fini(&quoted);
+}
+
 const char *text_file_error(enum err err)
 {
     if (err == ERR_NOT_FOUND) return "No such file or directory";

@@ -2,7 +2,7 @@
 #ifndef EIR_BASE_TEXT_H
 #define EIR_BASE_TEXT_H
 
-#include "base/bytes.h"
+#include "base/buffer.h"
 #include "base/err.h"
 
 #define TEXT_BOM BYTES("\xef\xbb\xbf")
@@ -19,6 +19,13 @@ bool text_next_line(struct bytes *rest, struct bytes *line);
 bool text_is_comment(struct bytes line);
 /* The size of the UTF-8 character at the start of `text`; 0 if no valid one begins there. */
 size_t text_character_size(struct bytes text);
+/* Like buffer_append_quoted, for a name that people read: characters beyond ASCII stay as they are.
+ * Those that are invisible, control a terminal or change the direction of text are escaped. */
+void text_append_quoted(struct buffer *into, struct bytes text);
+
+/* Finds the password in the text of a file: its only line that is not blank. Returns NULL, or why
+ * the text is no password or could mean several. Static storage. */
+const char *text_find_password(struct bytes text, struct bytes *password);
 
 /* Why a file could not be read or rewritten, for the user who named it. Static storage. */
 const char *text_file_error(enum err err);

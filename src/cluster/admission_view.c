@@ -16,8 +16,7 @@ struct acquaintance cluster_acquaintance(const struct cluster *cluster, link_num
     bool answers = peer_is_connected(peer) && peer->outbound->received_ms != 0;
     known.is_known = true;
     known.was_found = peer != cluster->me && (peer->is_restored || peer->answered_ms != 0);
-    known.runs_this_eir = peer == cluster->me ||
-                          (answers && peer->is_eir && (peer->eir_capabilities & EIR_CAN_RECOVERY));
+    known.runs_this_eir = peer == cluster->me || (answers && peer->is_eir);
     return known;
 }
 
@@ -26,15 +25,24 @@ bool cluster_is_new(const struct cluster *cluster)
     return cluster->slots_assigned == 0 || formation_is_open(cluster);
 }
 
-bool cluster_is_classic_for_good(const struct cluster *cluster)
+static bool is_built_by_hand(const struct cluster *cluster)
 {
     const struct cluster_options *options = &cluster->options;
+    if (options->consensus == CONSENSUS_NO) return !formation_is_open(cluster);
+    return options->consensus == CONSENSUS_AUTO && options->shards == 0 &&
+           !cluster->group->is_self_formed;
+}
+
+bool cluster_is_open_as_valkey(const struct cluster *cluster)
+{
     if (cluster->mode->kind != MODE_CLASSIC) return false;
-    bool forms_itself = options->shards > 0 || cluster->group->is_self_formed;
-    if (options->consensus == CONSENSUS_AUTO && !forms_itself) return true;
-    if (options->consensus == CONSENSUS_NO && !formation_is_open(cluster)) return true;
-    PEERS_EACH(cluster, peer) if (group_peer_is_incapable(cluster, peer)) return true;
-    return false;
+    bool is_alone = true;
+    PEERS_EACH(cluster, peer)
+    {
+        if (group_peer_is_incapable(cluster, peer)) return true;
+        is_alone &= peer == cluster->me || (peer->flags & NODE_HANDSHAKE);
+    }
+    return is_alone && cluster->slots_assigned < SLOT_COUNT && is_built_by_hand(cluster);
 }
 
 bool cluster_has_host(const struct cluster *cluster, const char *ip)

@@ -17,10 +17,10 @@ struct acquaintance cluster_acquaintance(const struct cluster *cluster, link_num
 
 /* This node is forming a cluster, or knows no owner of slots. */
 bool cluster_is_new(const struct cluster *cluster);
-/* Whether the cluster stays in classic mode, because it is built by hand as in Valkey, or has a
- * member that needs that mode. Valkey's tools add a node to such a cluster by a MEET that the new
- * node sends. */
-bool cluster_is_classic_for_good(const struct cluster *cluster);
+/* Whether a node of Valkey may join by its own MEET, as Valkey's tools have it do. That holds while
+ * a member runs Valkey, which would admit the node anyway, and while this node waits to be put into
+ * a cluster by hand. */
+bool cluster_is_open_as_valkey(const struct cluster *cluster);
 /* Whether any known node has the address `ip`. */
 bool cluster_has_host(const struct cluster *cluster, const char *ip);
 /* Whether the cluster shuts out this process of the node `id`: the node was removed or succeeded,

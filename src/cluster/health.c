@@ -5,6 +5,7 @@
 
 #include "base/ensure.h"
 #include "base/memory.h"
+#include "base/release.h"
 #include <stdlib.h>
 
 #define RECOVER "run eir-cli --cluster recover " HEALTH_ANY_ADDRESS
@@ -91,6 +92,10 @@ static const struct {
         "Primary %n is down, and no replica has taken over", start_node },
     [PROBLEM_PRIMARY_UNHEARD] = { "primary-unheard", WEIGHT_SYMPTOM,
         "Primary %n has not answered yet", start_node },
+    [PROBLEM_OUTDATED] = { "outdated", WEIGHT_WARNING,
+        "Node %n is refused: it runs a release of Eir before " RELEASE_OLDEST_NAME,
+        "Either upgrade to " RELEASE_OLDEST_NAME " first, or stop all nodes and start all with "
+        "this release" },
     [PROBLEM_NODE_DOWN] = { "node-down", WEIGHT_WARNING, "Node %n is down",
         "Start that node, or replace it" },
     [PROBLEM_NODE_SUSPECTED] = { "node-suspected", WEIGHT_WARNING, "Node %n does not answer",
@@ -374,6 +379,12 @@ static void judge_risks(const struct health_facts *facts, struct health *health)
     for (size_t i = 0; i < facts->node_count; i++) {
         const struct health_node *node = &facts->nodes[i];
         enum problem_kind told = kind_reported(node);
+        if (node->is_outdated) {
+            struct health_problem problem = problem_seen(facts, i, PROBLEM_OUTDATED);
+            problem.refuses = health->slots_refused > 0;
+            add(health, problem);
+            continue;
+        }
         if (node->contact >= CONTACT_CRASHED && node->slot_count == 0)
             add(health, problem_seen(facts, i, PROBLEM_NODE_DOWN));
         else if (node->contact == CONTACT_SILENT || node->contact == CONTACT_SUSPECTED)
@@ -402,7 +413,10 @@ static int compare_problems(const void *one, const void *other)
 {
     const struct health_problem *a = one, *b = other;
     if (a->refuses != b->refuses) return b->refuses - a->refuses;
-    /* Problems that concern no single node sort first. */
+    /* A refused node looks like a partition, whose remedies would not help. */
+    if ((a->kind == PROBLEM_OUTDATED) != (b->kind == PROBLEM_OUTDATED))
+        return a->kind == PROBLEM_OUTDATED ? -1 : 1;
+    /* Problems that concern no single node sort next. */
     if ((a->node.id == NULL) != (b->node.id == NULL)) return a->node.id == NULL ? -1 : 1;
     if (rows[a->kind].weight != rows[b->kind].weight)
         return (int)rows[b->kind].weight - (int)rows[a->kind].weight;

@@ -23,7 +23,7 @@ struct health_node {
     struct event_node name;
     ptrdiff_t primary; /* the index of a replica's primary; otherwise -1 */
     unsigned slot_count;
-    bool is_eir, is_connected, has_replica;
+    bool is_eir, is_outdated, is_connected, has_replica;
     /* The node's health report, or the news that the voters have marked it FAIL, may still be on
      * the way. */
     bool is_report_due;

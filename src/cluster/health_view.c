@@ -68,6 +68,7 @@ static struct health_node describe(const struct cluster *cluster, const struct p
                                 .primary = peer->primary != NULL ? peer->primary->index : -1,
                                 .slot_count = peer->slot_count,
                                 .is_eir = peer->is_eir,
+                                .is_outdated = peer_is_outdated(cluster, peer),
                                 .is_connected = peer_is_connected(peer),
                                 .has_replica = peer->replica_count > 0 };
     node.name.id = peer->id.hex;

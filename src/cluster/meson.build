@@ -165,5 +165,5 @@ cluster_lib = static_library('eir_cluster',
     'state/voters.c',
     'view.c',
   ),
-  include_directories: src_inc, dependencies: [base_dep])
-cluster_dep = declare_dependency(link_with: cluster_lib, include_directories: src_inc, dependencies: [base_dep])
+  include_directories: src_inc, dependencies: [index_format_dep, base_dep])
+cluster_dep = declare_dependency(link_with: cluster_lib, include_directories: src_inc, dependencies: [index_format_dep, base_dep])

@@ -1,6 +1,7 @@
 /* Receiving: a message is checked, its header applied, and handed to the rule that it is for. */
 #include "cluster/receive.h"
 
+#include "base/release.h"
 #include "cluster/failover_request.h"
 #include "cluster/group/group.h"
 #include "cluster/placement/rules.h"
@@ -98,6 +99,7 @@ static void apply_common(struct cluster *cluster, const struct arrival *arrival)
         link_bind(cluster, arrival->link, sender);
     }
     sender->data_received_ms = cluster->now_ms;
+    sender->outdated_ms = 0;
     identity_adopt(cluster, arrival->message);
     evidence_on_message(cluster, sender, arrival->message);
     lineage_on_header(cluster, sender, arrival->message);
@@ -156,7 +158,7 @@ static void apply_news(struct cluster *cluster, const struct arrival *arrival)
     apply_flags(cluster, sender, arrival->message);
     if (!sender->is_member && sender != cluster->me->primary)
         apply_role(cluster, sender, arrival->message);
-    if (!peer_speaks_consensus(sender) || !sender->is_member)
+    if (!sender->is_eir || !sender->is_member)
         slots_correct_sender(cluster, sender, arrival->message);
     gossip_on_entries(cluster, sender, arrival->message);
     extensions_on_message(cluster, sender, arrival->message);
@@ -240,7 +242,7 @@ static void on_meet_of_unknown(struct cluster *cluster, const struct arrival *ar
      * node that it knows does it write any. */
     bool is_again = message->eir.is_present ? (message->eir.flags & EIR_AGAIN) != 0
                                             : message->extensions != NULL;
-    if (formation_stays_out(cluster, message, is_again)) return;
+    if (is_again && formation_is_removed(cluster)) return;
     if (is_again && ban_has(cluster, &message->sender)) return;
     if (is_again && tombstone_exists(cluster, &message->sender)) return;
     if (!cluster->mode->admits(cluster, message, false)) return;
@@ -442,8 +444,7 @@ static void on_eir(struct cluster *cluster, struct arrival *arrival)
     if (IS_CLASSIC(cluster) || !arrival->sender->is_eir) return;
     switch (message->eir_type) {
     case EIR_SUSPECT: failure_on_suspect_message(cluster, arrival->sender, message); break;
-    case EIR_NACK:
-    case EIR_OFFSET: election_on_eir(cluster, arrival->sender, message); break;
+    case EIR_NACK: election_on_nack(cluster, arrival->sender, message); break;
     case EIR_BALLOT:
     case EIR_VERDICT:
         if (cluster->mode->follows_claims && !identity_is_apart(cluster, message))
@@ -492,7 +493,7 @@ static void on_auth_nack(struct cluster *cluster, struct arrival *arrival)
     struct cluster_message nack = { .type = MESSAGE_EIR,
                                     .eir_type = EIR_NACK,
                                     .payload = buffer_bytes(&payload) };
-    election_on_eir(cluster, arrival->sender, &nack);
+    election_on_nack(cluster, arrival->sender, &nack);
     buffer_fini(&payload);
 }
 
@@ -564,6 +565,30 @@ static void refuse_foreign(struct cluster *cluster, struct link *link, struct pe
     peer_forget(cluster, peer);
 }
 
+#define OUTDATED_LOG_MS 60000
+
+/* The node relies on leases, so it must not pass for Valkey. It gets no answer, and nothing that it
+ * says counts. Both sides see a partition, under which all rules are safe, whichever members still
+ * talk to it. The message may be from a stranger, so only the node that was dialed is marked. */
+static void refuse_outdated(struct cluster *cluster, struct link *link,
+                            const struct cluster_message *message)
+{
+    struct peer *peer = link->peer;
+    bool is_dialed = peer != NULL && link == peer->outbound;
+    const struct address *address = is_dialed ? &peer->address : &message->address;
+    time_ms last_ms = cluster->outdated_logged_ms;
+    if (is_dialed || last_ms == 0 || cluster->now_ms >= last_ms + OUTDATED_LOG_MS) {
+        cluster->outdated_logged_ms = cluster->now_ms;
+        cluster_emit(cluster, EVENT_NODE_OUTDATED, .name = BYTES(RELEASE_OLDEST_NAME),
+                     .node = { .id = message->sender.hex,
+                               .host = is_dialed ? address->ip : link->remote_ip,
+                               .port = address_port(address, false) });
+    }
+    link_close(cluster, link);
+    if (is_dialed) peer->outdated_ms = cluster->now_ms;
+    if (peer != NULL) heartbeat_on_link_lost(cluster, peer, 0);
+}
+
 static void receive_light(struct cluster *cluster, struct arrival *arrival)
 {
     if (arrival->sender == NULL || (arrival->sender->flags & NODE_HANDSHAKE)) {
@@ -630,6 +655,10 @@ void receive(struct cluster *cluster, const struct cluster_event *event)
     if (!is_plausible(event->message)) return;
     if (arrival.link->is_for_heartbeats) {
         heartbeats_on_message(cluster, arrival.link, event->message);
+        return;
+    }
+    if (message_is_outdated(event->message) && !IS_CLASSIC(cluster)) {
+        refuse_outdated(cluster, arrival.link, event->message);
         return;
     }
     if (event->message->type == MESSAGE_EIR && event->message->eir_type == EIR_INTRODUCTION) {

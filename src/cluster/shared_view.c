@@ -13,6 +13,16 @@ const struct metadata *cluster_shared_metadata(const struct cluster *cluster)
     return cluster->group->standing == STANDING_IN ? cluster->group->committed.metadata : NULL;
 }
 
+struct metadata *cluster_create_stored_metadata(const struct cluster *cluster)
+{
+    const struct group *group = cluster->group;
+    if (group->standing != STANDING_IN || group->core == NULL) return NULL;
+    const struct consensus_value *value = consensus_view(group->core).store->committed;
+    struct metadata *metadata;
+    return value == NULL || metadata_read(consensus_value_bytes(value), &metadata) ? NULL
+                                                                                   : metadata;
+}
+
 bool cluster_shares(const struct cluster *cluster, const char *setting)
 {
     const struct metadata *metadata = cluster != NULL ? cluster_shared_metadata(cluster) : NULL;
@@ -33,7 +43,7 @@ bool cluster_awaits_metadata(const struct cluster *cluster)
 static bool is_in_classic_mode(const struct cluster *cluster, const struct peer *peer)
 {
     if (peer->answered_ms == 0) return false;
-    if (!peer_speaks_consensus(peer)) return true;
+    if (!peer->is_eir) return true;
     if (peer->group.status_ms != 0) return peer->group.status.standing != STANDING_IN;
     return cluster->now_ms - peer->created_ms >= cluster->options.node_timeout_ms;
 }

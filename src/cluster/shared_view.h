@@ -9,6 +9,8 @@ struct cluster;
 /* The newest committed metadata that this node has; NULL if it has none, or is not in consensus
  * mode. Borrowed until the next step. */
 const struct metadata *cluster_shared_metadata(const struct cluster *cluster);
+/* The same before the core's first step, as the metadata file has them. The caller owns them. */
+struct metadata *cluster_create_stored_metadata(const struct cluster *cluster);
 /* Whether cluster-share in the metadata names a setting, such as SHARED_FUNCTIONS. `cluster` may be
  * NULL. */
 bool cluster_shares(const struct cluster *cluster, const char *setting);

@@ -88,10 +88,7 @@ void cluster_peer_view(const struct cluster *cluster, size_t index, struct clust
         .has_answered = is_me || peer->answered_ms != 0,
         .has_reported = is_me || has_reported(cluster, peer),
         .is_eir = is_me ? !IS_CLASSIC(cluster) : peer->is_eir,
-        .knows_json = is_me || (peer->is_eir && peer->eir_capabilities & EIR_CAN_RECOVERY),
-        .knows_bloom = is_me || (peer->is_eir && peer->eir_capabilities & EIR_CAN_BLOOM),
-        .lacks_additions =
-            !is_me && peer->answered_ms != 0 && !(peer->eir_capabilities & EIR_CAN_AGE),
+        .is_outdated = peer_is_outdated(cluster, peer),
         .lacks_votes = peer->report_count > 0 && cluster->size > 0 &&
                        peer->report_count + cluster_quorum(cluster) > cluster_voter_count(cluster),
         .is_voter = peer_is_voter(peer),
@@ -121,13 +118,12 @@ uint16_t cluster_peer_flags(const struct cluster *cluster, size_t index)
 bool cluster_peer_lacks_search(const struct cluster *cluster, size_t index)
 {
     const struct peer *peer = peer_at(cluster, index);
-    return peer != cluster->me && peer->answered_ms != 0 &&
-           !(peer->eir_capabilities & EIR_CAN_SEARCH);
+    return peer != cluster->me && peer->answered_ms != 0 && !peer->is_eir;
 }
 
 bool cluster_peer_has_indexes(const struct cluster *cluster, size_t index)
 {
-    return (peer_at(cluster, index)->eir_capabilities & EIR_HAS_INDEXES) != 0;
+    return peer_at(cluster, index)->has_indexes;
 }
 
 unsigned cluster_peer_slot_count(const struct cluster *cluster, size_t index)
@@ -386,7 +382,7 @@ bool cluster_data_epoch(const struct cluster *cluster, struct data_epoch *epoch)
     const struct peer *me = cluster->me;
     if (peer_is_replica(me)) {
         if (me->primary == NULL) return false;
-        if (!position_is_spoken_by(me->primary))
+        if (!me->primary->is_eir)
             *epoch = (struct data_epoch){ .config_epoch = me->primary->config_epoch };
     } else {
         if (!cluster->shown.is_data_checked || cluster->shown.is_data_lost) return false;

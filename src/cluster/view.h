@@ -24,9 +24,7 @@ struct cluster_peer_view {
      * `is_unsynced` and `lacks_data` may be unset, or describe a process that has ended. */
     bool has_reported;
     bool is_eir;
-    bool knows_json; /* it is of release 0.4 or later */
-    bool knows_bloom;
-    bool lacks_additions; /* it has answered, and is of a release before 0.5 */
+    bool is_outdated; /* it is refused, because its release is too old */
     bool is_voter;
     bool is_witness;
     bool lacks_votes; /* so many voters suspect it that the others could not elect it */

@@ -103,6 +103,7 @@ struct target {
     struct key key;
     struct bytes text; /* what is there now */
     char *open;        /* the same, for writing; NULL: not opened yet */
+    const struct entry *entry; /* borrowed; the key's entry, once it is opened */
     size_t size;       /* that it has when it is opened */
     bool is_grown;     /* the key is new or longer: then every write counts as a change */
     uint64_t changes;
@@ -112,7 +113,9 @@ static void target_open(struct target *target)
 {
     struct call *call = target->call;
     if (target->open != NULL) return;
-    target->open = keyspace_open_string(call->keyspace, call->access, &target->key, target->size);
+    target->open =
+        keyspace_open_string(call->keyspace, call->access, &target->key, target->size, 0);
+    target->entry = keyspace_peek(call->keyspace, call->access, &target->key);
     target->text = bytes_of(target->open, target->size);
 }
 
@@ -133,6 +136,9 @@ static void operation_run(struct target *target, const struct operation *operati
     reply_integer(target->call, operation->kind == OPERATION_INCREMENT ? after : before);
     if (operation->kind == OPERATION_GET || (after == before && !target->is_grown)) return;
     target_open(target);
+    size_t first = operation->offset / 8;
+    size_t last = (operation->offset + operation->field.width - 1) / 8;
+    entry_string_before_write(target->entry, first, last - first + 1);
     bits_field_write(target->open, operation->offset, operation->field, after);
     target->changes++;
 }

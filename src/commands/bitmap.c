@@ -30,8 +30,7 @@ static void setbit(struct call *call)
     bool was = bits_get(before, offset);
     /* What changes nothing is no write: neither watched, told nor propagated. */
     if (was != bit || before.size < needed) {
-        size_t size = MAX(needed, before.size);
-        char *text = keyspace_open_string(call->keyspace, call->access, &key, size);
+        char *text = keyspace_open_string(call->keyspace, call->access, &key, needed - 1, 1);
         unsigned mask = 0x80u >> offset % 8;
         unsigned byte = (unsigned char)text[offset / 8];
         text[offset / 8] = (char)(bit ? byte | mask : byte & ~mask);

@@ -49,8 +49,10 @@ const struct bloom *bloom_find_existing(struct call *call);
 
 /* What this call may let a key grow to that has `size` now (bloom_size; 0 for a new key). */
 struct bloom_limits bloom_limits_of(const struct call *call, enum bloom_kind kind, uint64_t size);
+/* Whether the `size_max` of those limits is proto-max-bulk-len, and not the filters' own option. */
+bool bloom_is_limited_by_bulk(const struct call *call, enum bloom_kind kind);
 /* The error for a fault other than BLOOM_MALFORMED, whose text depends on the command. */
-const char *bloom_error(const struct call *call, enum bloom_fault fault);
+const char *bloom_error(const struct call *call, enum bloom_kind kind, enum bloom_fault fault);
 
 /* ---- bloom_options.c ---- */
 

@@ -65,10 +65,13 @@ static struct entry *create(struct call *call, const struct key *key, struct blo
     if (!call_may_create(call, bloom_module_type(kind))) return NULL;
     if (kind == BLOOM_VALKEY && !request->has_seed) choose_seed(call, request->shape.seed);
     struct bloom_limits limits = bloom_limits_of(call, kind, 0);
-    struct bloom *bloom;
-    enum bloom_fault fault = bloom_create(&request->shape, request->capacity, &limits, &bloom);
+    struct bloom *bloom = NULL;
+    /* A replayed creation must give the key that its sender has, whatever rate that keeps. */
+    enum bloom_fault fault =
+        call_is_replayed(call) ? BLOOM_OK : bloom_fit(&request->shape, &request->capacity);
+    if (!fault) fault = bloom_create(&request->shape, request->capacity, &limits, &bloom);
     if (fault) {
-        reply_error(call, bloom_error(call, fault));
+        reply_error(call, bloom_error(call, kind, fault));
         return NULL;
     }
     /* RedisBloom's own stream leaves parameters to the receiver's options. Noting that gets the AOF
@@ -133,6 +136,11 @@ static enum bloom_fault grow(struct adding *adding)
     return bloom_grow(adding->bloom, &limits);
 }
 
+static const char *adding_error(const struct adding *adding, enum bloom_fault fault)
+{
+    return bloom_error(adding->call, bloom_shape(adding->bloom)->kind, fault);
+}
+
 static inline enum bloom_fault add_item(struct adding *adding, struct bytes item, bool *is_added)
 {
     enum bloom_addition addition = bloom_add(adding->bloom, item);
@@ -173,7 +181,7 @@ static void add(struct call *call)
     if (adding.is_created && is_added) call_propagate(call, call->argc, call->argv);
     adding_end(&adding);
     if (fault)
-        reply_error(call, bloom_error(call, fault));
+        reply_error(call, adding_error(&adding, fault));
     else
         bloom_reply_bool(call, is_added);
 }
@@ -196,9 +204,9 @@ static void add_all(struct adding *adding, uint32_t first)
         if (!fault)
             bloom_reply_bool(call, is_added);
         else if (call_is_replayed(call))
-            reply_error(call, bloom_error(call, fault)); /* tells the node that it has diverged */
+            reply_error(call, adding_error(adding, fault)); /* tells the node that it diverged */
         else
-            resp_error(call->writer, bloom_error(call, fault));
+            resp_error(call->writer, adding_error(adding, fault));
         goes_on = !fault || (fault != BLOOM_FULL && !bloom_speaks_valkey(call));
     }
     resp_end_array(call->writer, start, at - first);

@@ -22,7 +22,7 @@ struct bloom_limits bloom_limits_of(const struct call *call, enum bloom_kind kin
 {
     if (call_is_replayed(call)) return BLOOM_LIMITS_WIDEST;
     const struct engine_settings *settings = engine_settings(call->engine);
-    struct bloom_limits limits = bloom_client_limits(bloom_rules_of(call));
+    struct bloom_limits limits = bloom_client_limits(bloom_rules_of(call), kind);
     limits.memory_max = memory_max_of(settings, size);
     /* A slot migration sends a key of valkey-bloom's kind as one bulk string. */
     if (kind == BLOOM_VALKEY)
@@ -30,12 +30,22 @@ struct bloom_limits bloom_limits_of(const struct call *call, enum bloom_kind kin
     return limits;
 }
 
-const char *bloom_error(const struct call *call, enum bloom_fault fault)
+bool bloom_is_limited_by_bulk(const struct call *call, enum bloom_kind kind)
+{
+    return bloom_limits_of(call, kind, 0).size_max <
+           bloom_client_limits(bloom_rules_of(call), kind).size_max;
+}
+
+const char *bloom_error(const struct call *call, enum bloom_kind kind, enum bloom_fault fault)
 {
     const char *redis_error = "ERR problem inserting into filter";
     switch (fault) {
     case BLOOM_FULL: return "ERR non scaling filter is full";
-    case BLOOM_TOO_LARGE: return error_bloom_too_large;
+    case BLOOM_TOO_LARGE:
+        return bloom_is_limited_by_bulk(call, kind) ? error_bloom_beyond_bulk
+                                                    : error_bloom_too_large;
+    case BLOOM_NOT_STORABLE: return error_bloom_not_storable;
+    case BLOOM_RATE_NOT_KEPT: return error_bloom_rate_not_kept;
     case BLOOM_NO_MEMORY: return "OOM command not allowed when used memory > 'maxmemory'.";
     case BLOOM_TOO_MANY_HASHES: return error_bloom_too_many_filters;
     case BLOOM_RATE_TOO_LOW:

@@ -214,14 +214,20 @@ static bool can_scale_to(struct call *call, const struct bloom_request *request,
     if (!bloom_scales(&request->shape))
         return refuse(call, "ERR cannot use NONSCALING and VALIDATESCALETO options together");
     struct bloom_limits limits = bloom_limits_of(call, BLOOM_VALKEY, 0);
-    enum bloom_fault obstacle;
+    struct bloom_shape shape = request->shape;
+    uint64_t capacity = request->capacity;
+    enum bloom_fault obstacle = bloom_fit(&shape, &capacity);
     limits.memory_max = UINT64_MAX;
-    if (bloom_capacity_max(&request->shape, request->capacity, &limits, &obstacle) >= wanted)
+    if (!obstacle && bloom_capacity_max(&shape, capacity, &limits, &obstacle) >= wanted)
         return true;
     if (obstacle == BLOOM_RATE_TOO_LOW)
         return refuse(call, "ERR provided VALIDATESCALETO causes false positive to degrade to 0");
-    if (obstacle != BLOOM_TOO_LARGE) return refuse(call, bloom_error(call, obstacle));
-    return refuse(call, "ERR provided VALIDATESCALETO causes bloom object to exceed memory limit");
+    if (obstacle != BLOOM_TOO_LARGE) return refuse(call, bloom_error(call, BLOOM_VALKEY, obstacle));
+    reply_error_format(
+        call, "ERR provided VALIDATESCALETO causes bloom object to exceed memory limit. See %s",
+        bloom_is_limited_by_bulk(call, BLOOM_VALKEY) ? "proto-max-bulk-len"
+                                                     : "bf.bloom-memory-usage-limit");
+    return false;
 }
 
 static bool insert_as_valkey(struct call *call, struct bloom_request *request)

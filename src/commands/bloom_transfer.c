@@ -54,7 +54,7 @@ static bool create_from(struct call *call, const struct key *key, enum bloom_kin
     enum bloom_fault fault = (kind == BLOOM_REDIS ? bloom_header_read : bloom_payload_read)(
         call_arg(call, call->argc - 1), &limits, &bloom);
     if (fault) {
-        reply_error(call, fault == BLOOM_MALFORMED ? malformed : bloom_error(call, fault));
+        reply_error(call, fault == BLOOM_MALFORMED ? malformed : bloom_error(call, kind, fault));
         return false;
     }
     (void)keyspace_put_value(call->keyspace, call->access, key, VALUE_BLOOM, bloom,

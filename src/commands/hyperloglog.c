@@ -62,7 +62,7 @@ static uint32_t find_change(const struct call *call, struct bytes text, uint32_t
 
 static void add_dense(struct call *call, const struct key *key, uint32_t index)
 {
-    char *text = keyspace_open_string(call->keyspace, call->access, key, HLL_DENSE_SIZE);
+    char *text = keyspace_open_string(call->keyspace, call->access, key, 0, HLL_DENSE_SIZE);
     for (; index < call->argc; index++) hll_dense_raise(text, hll_place_of(call_arg(call, index)));
     hll_count_forget(text);
 }
@@ -137,8 +137,7 @@ static void keep_count(struct call *call, const struct key *key, uint64_t count)
     enum session_kind kind = call->session->kind;
     bool is_told = kind == SESSION_PRIMARY || kind == SESSION_LOADING;
     if (!is_told && !call->access->may_expire) return;
-    const struct entry *entry = keyspace_peek(call->keyspace, call->access, key);
-    char *text = keyspace_open_string(call->keyspace, call->access, key, entry_string_size(entry));
+    char *text = keyspace_open_string(call->keyspace, call->access, key, 0, HLL_HEADER_SIZE);
     hll_count_keep(text, count);
 }
 
@@ -178,7 +177,7 @@ static void pfcount(struct call *call)
 
 static void merge_dense(struct call *call, const struct key *key, uint8_t *registers)
 {
-    char *text = keyspace_open_string(call->keyspace, call->access, key, HLL_DENSE_SIZE);
+    char *text = keyspace_open_string(call->keyspace, call->access, key, 0, HLL_DENSE_SIZE);
     hll_dense_raise_all(text, registers);
     hll_count_forget(text);
 }

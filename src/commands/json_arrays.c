@@ -15,6 +15,12 @@ static struct json_value element_at(const struct json_value *array, int64_t inde
     return element;
 }
 
+/* An index from either end as one from the front, which may lie outside the array. */
+static int64_t from_front(int64_t index, int64_t length)
+{
+    return index < 0 ? index + length : index;
+}
+
 /* ---- Length, and adding ---- */
 
 /* Replies with the array's length, including the `numbers[1]` elements that are being added. */
@@ -142,9 +148,16 @@ struct window {
     int64_t end;
 };
 
+/* A client's negative bounds count from the end. In a replayed write they mean what they meant to
+ * its sender, which is valkey-json or Eir up to 0.6: they lie before the first element. */
 static struct window kept_of(const struct json_request *request, int64_t length)
 {
-    struct window kept = { MAX(request->numbers[0], 0), MIN(request->numbers[1], length - 1) + 1 };
+    int64_t start = request->numbers[0], stop = request->numbers[1];
+    if (request->writer == JSON_BY_CLIENT) {
+        start = from_front(start, length);
+        stop = from_front(stop, length);
+    }
+    struct window kept = { MAX(start, 0), MIN(stop, length - 1) + 1 };
     return kept.start < kept.end ? kept : (struct window){ 0, 0 };
 }
 
@@ -161,6 +174,11 @@ static enum json_fault plan_trim(struct json_request *request, const struct json
 {
     int64_t length = length_of(array);
     struct window kept = kept_of(request, length);
+    if (request->numbers[0] < 0 || request->numbers[1] < 0) {
+        request->has_negative_bound = true;
+        request->absolute_bounds[0] = kept.start < kept.end ? kept.start : 1;
+        request->absolute_bounds[1] = kept.start < kept.end ? kept.end - 1 : 0;
+    }
     remove_window(&request->plan, array, (struct window){ 0, kept.start });
     remove_window(&request->plan, array, (struct window){ kept.end, length });
     return JSON_OK;
@@ -192,9 +210,9 @@ static void arrtrim(struct call *call)
 static int64_t index_of(const struct json_request *request, const struct json_value *array,
                         const struct json_value *wanted, int64_t *work)
 {
-    int64_t stop = request->numbers[1];
-    struct window window = { MAX(request->numbers[0], 0),
-                             stop == 0 || stop == -1 ? INT64_MAX : stop };
+    int64_t stop = request->numbers[1], length = length_of(array);
+    struct window window = { MAX(from_front(request->numbers[0], length), 0),
+                             stop == 0 || stop == -1 ? length : from_front(stop, length) };
     struct json_cursor cursor;
     struct json_value element;
     json_cursor_init(&cursor, array, (size_t)window.start);
@@ -280,7 +298,7 @@ const struct command json_array_commands[] = {
     { .name = "json.arrtrim", .run = arrtrim, .arity = 5, .flags = CMD_WRITE | CMD_FAST,
       JSON_DELETES, .args = "key path start:integer stop:integer",
       .summary = "Keeps only the elements from start to stop of arrays in a document.",
-      .more = "Unlike in LTRIM, a negative stop empties the array.", .is_ours = true },
+      .more = "As in LTRIM, negative indexes count from the end.", .is_ours = true },
     { 0 },
 };
 /* clang-format on */

@@ -66,17 +66,14 @@ static bool is_portable(const struct json_request *request)
     return false;
 }
 
-/* Whether Eir 0.4 would get the same result from replaying this JSON write. Unlike this release,
- * 0.4 applies the limit on a path's cost even to replayed commands, and its JSON.DEL deletes the
- * key whenever the path matches the root. */
+/* Whether this JSON write has the same result when it is replayed. A stored write does not tell its
+ * release, so all are replayed by the rules of 0.4, whose JSON.DEL deletes the key whenever the
+ * path matches the root. */
 static bool suits_release_4(const struct json_request *request)
 {
     const struct json_selection *selection = &request->selection;
     if (request->path.is_new) return false;
     if (request->path.is_plain) return true;
-    if (selection->work + selection->work_saved >
-        json_work_allowed(json_document_size(request->document)))
-        return false;
     for (size_t i = 0; i < selection->matches.count; i++)
         if (selection->matches.items[i].depth == 0)
             return !is_command(request, "json.del") && !is_command(request, "json.forget");
@@ -90,6 +87,8 @@ static bool peers_have_module(const struct json_request *request)
 
 static bool needs_effect(const struct json_request *request)
 {
+    /* One pair of absolute indexes does not fit arrays of different lengths. */
+    if (request->has_negative_bound && request->selection.matches.count > 1) return true;
     return peers_have_module(request) ? !is_portable(request) : !suits_release_4(request);
 }
 
@@ -114,6 +113,17 @@ static void propagate(const struct json_request *request, const char *command,
     if (argv != few) memory_free(argv);
 }
 
+/* Every reader of the stream, also this release, takes a negative bound of JSON.ARRTRIM as
+ * valkey-json does. */
+static void propagate_absolute_trim(const struct json_request *request)
+{
+    char start[NUMBER_TEXT_MAX], stop[NUMBER_TEXT_MAX];
+    struct bytes words[] = { call_arg(request->call, 2),
+                             bytes_of(start, number_print(request->absolute_bounds[0], start)),
+                             bytes_of(stop, number_print(request->absolute_bounds[1], stop)) };
+    propagate(request, "json.arrtrim", words, COUNT_OF(words));
+}
+
 /* Propagates a JSON write as the client's original command. Returns false if the caller must
  * propagate the resulting changes instead. Each key, path and value of a JSON.MSET is treated as a
  * separate write. */
@@ -128,6 +138,10 @@ static bool propagate_as_sent(const struct json_request *request)
     /* Nothing is propagated here if json_propagate_documents will send the whole documents. */
     if (request->budget.unsent_index != 0) return true;
     if (needs_effect(request)) return false;
+    if (request->has_negative_bound) {
+        propagate_absolute_trim(request);
+        return true;
+    }
     bool is_triple = call->command->keys[0].last < 0;
     propagate(request, call->command->name, &call->argv[request->key_index + 1],
               is_triple ? 2 : call->argc - 2);

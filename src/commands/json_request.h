@@ -41,6 +41,10 @@ struct json_request {
     struct json_plan plan;
     struct json_span argument; /* where the command's JSON arguments are stored in `plan` */
     int64_t numbers[2];        /* the command's integer operands, such as array indexes */
+    /* Whether this is a JSON.ARRTRIM with a negative bound, and then the start and stop that have
+     * the same result in the last array that it matched. */
+    bool has_negative_bound;
+    int64_t absolute_bounds[2];
 };
 
 #endif

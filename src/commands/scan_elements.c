@@ -12,11 +12,6 @@
  *    45              38  37  36             30 29        0
  *   | epoch, bits 14-7 | 1 | epoch, bits 6-0  | position |
  *
- * Releases 0.4 and 0.5 have the whole epoch from bit 38 on. Neither side may take the other's
- * cursor for its own, or it would skip elements. Such a release finds a 128th of our epoch there,
- * while the later owner of a slot has the higher epoch. It sets bit 37 only in a slot of more than
- * 60 million keys.
- *
  * A table of more than 8 billion elements has positions of 31 bits. Bit 46 takes the last one. */
 #define POSITION_MASK ((UINT64_C(1) << CURSOR_POSITION_BITS) - 1)
 #define CURSOR_BITS   46

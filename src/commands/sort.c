@@ -1,5 +1,6 @@
 /* SORT and SORT_RO: elements of a list, a set or a sorted set in the order of numbers or texts,
  * their own or those that keys made from them hold; answered or stored. */
+#include "base/heap_array.h"
 #include "commands/doubles.h"
 #include "commands/sort.h"
 
@@ -175,16 +176,17 @@ static void merge_sort(struct sort_place *places, size_t count, struct sort_plac
     }
 }
 
-/* The place at `at` sinks in a heap that has its last one on top. */
-static void sink(struct sort_place *heap, size_t count, size_t at, compare_places compare)
+static inline bool is_later(const void *a, const void *b, void *context)
 {
-    struct sort_place place = heap[at];
-    for (size_t below; (below = 2 * at + 1) < count; at = below) {
-        if (below + 1 < count && compare(&heap[below + 1], &heap[below]) > 0) below++;
-        if (compare(&heap[below], &place) <= 0) break;
-        heap[at] = heap[below];
-    }
-    heap[at] = place;
+    const compare_places *compare = context;
+    return (*compare)(a, b) > 0;
+}
+
+/* The place at `at` sinks in a heap that has its last one on top. */
+static void sink(struct sort_place *places, size_t count, size_t at, compare_places compare)
+{
+    struct sort_place place = places[at];
+    heap_sink((struct heap_array){ places, sizeof(place), count, is_later, &compare }, at, &place);
 }
 
 /* Orders the first `end` places that the answer needs. Of many elements, a few are found without

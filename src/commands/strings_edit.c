@@ -116,7 +116,8 @@ static void setrange(struct call *call)
     }
     if (!string_size_is_allowed(call, (uint64_t)offset + value.size)) return;
     size = MAX(size, (size_t)offset + value.size);
-    char *text = keyspace_open_string(call->keyspace, call->access, &key, size);
+    char *text =
+        keyspace_open_string(call->keyspace, call->access, &key, (size_t)offset, value.size);
     memcpy(text + offset, value.data, value.size);
     call_notify(call, NOTIFY_STRING, "setrange", &key);
     reply_integer(call, (int64_t)size);

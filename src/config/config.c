@@ -76,6 +76,12 @@ const void *config_field_const(const struct config *config, const struct config_
     return (const char *)config + row->offset;
 }
 
+bool config_is_from_elsewhere(const struct config *config, const struct config_row *row)
+{
+    return row->kind == &config_any_bytes &&
+           ((const struct config_secret *)config_field_const(config, row))->is_from_elsewhere;
+}
+
 /* ---- making and copying ---- */
 
 /* The default, into a field that is all zero. A check may refuse what only the default can be, as
@@ -164,7 +170,6 @@ struct config *config_copy(const struct config *config)
     for (size_t i = 0; i < config->users.count; i++)
         config_users_add(&copy->users, config->users.items[i]);
     copy->requirepass_sets = config->requirepass_sets;
-    copy->is_voter_preference_implied = config->is_voter_preference_implied;
     renames_copy(&config->renames, &copy->renames);
     config_list.copy(&config->ignored, &copy->ignored);
     copy->file = memory_copy_text(config->file);

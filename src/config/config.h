@@ -24,6 +24,8 @@ struct config_arguments {
     char *file;            /* owned; NULL: none */
     bool wants_input;      /* "-" stood last: standard input holds more lines */
     struct buffer options; /* the --options as configuration lines */
+    /* Borrowed; the environment's password, if any. Only the options override it. */
+    struct bytes password;
 };
 
 /* What is wrong, and where. */
@@ -182,7 +184,6 @@ enum config_flag {
     CONFIG_NEVER = 1 << 6,     /* unused here, and no start with it: `unused` says why */
 
     CONFIG_ALWAYS_SHARED = 1 << 7, /* whatever cluster-share says */
-    CONFIG_NEW_DEFAULT = 1 << 8,   /* an earlier release does not start with its default value */
     CONFIG_ZERO_IS_OFF = 1 << 9,   /* 0 is usable too, although it is below `least` */
 
     /* config_print_as_given pulls it in too, since every release has taken its digest that way. */

@@ -90,6 +90,8 @@ extern const struct config_table *const config_tables[CONFIG_TABLE_COUNT];
 size_t config_row_index(const struct config_row *row);
 void *config_field(struct config *config, const struct config_row *row);
 const void *config_field_const(const struct config *config, const struct config_row *row);
+/* Whether the row is a password from the environment or from an included file. */
+bool config_is_from_elsewhere(const struct config *config, const struct config_row *row);
 /* True when the value is the one that `preset` describes. */
 bool config_is_default(const struct config *config, const struct config_row *row);
 /* The value as a configuration line needs it. */

@@ -366,6 +366,8 @@ static void secret_copy(const void *from, void *to)
     struct bytes bytes = config_secret_bytes(from);
     *(struct config_secret *)to = (struct config_secret){ 0 };
     secret_read(NULL, &bytes, 1, false, to, NULL);
+    ((struct config_secret *)to)->is_from_elsewhere =
+        ((const struct config_secret *)from)->is_from_elsewhere;
 }
 
 static void secret_fini(void *field)

@@ -34,6 +34,8 @@ struct parser {
     size_t file_size;          /* what stands behind it in the text came with the command line */
     size_t options_offset;     /* where the --options begin, behind standard input */
     bool is_argument;          /* the line at hand is one of them, unless it is included */
+    bool has_password_in_file; /* before the arguments */
+    bool has_password_argument; /* an argument has set requirepass, or included a file that did */
     struct bytes line; /* at hand */
     int64_t number;
 };
@@ -150,6 +152,14 @@ static bool option_read(struct parser *parser, const struct config_row *row,
     buffer_fini(&reason);
     config_line_fini(&inner);
     *named = true;
+    if (row->kind == &config_any_bytes)
+        ((struct config_secret *)config_field(parser->config, row))->is_from_elsewhere =
+            parser->depth > 0;
+    if (row->offset == offsetof(struct config, requirepass)) {
+        parser->has_password_argument = parser->is_argument;
+        if (!parser->is_argument)
+            parser->has_password_in_file = parser->config->requirepass.size > 0;
+    }
     if (row->offset == offsetof(struct config, cluster_secret_required))
         parser->config->names_secret_required = true;
     if (row->offset == offsetof(struct config, http.port)) parser->config->http.names_port = true;
@@ -491,15 +501,42 @@ bool config_fits_memory(const struct config *config, size_t memory_total,
     return false;
 }
 
-static bool whole_read(struct config *config, struct disk *disk, struct bytes text,
-                       size_t file_size, size_t options_offset, struct config_error *error)
+/* The environment's password overrides the file. An argument overrides both, but not with an
+ * empty password: that is what a variable which is not set leaves in a command. */
+static bool password_take(struct parser *parser, struct bytes password)
+{
+    struct config_secret *secret = &parser->config->requirepass;
+    bool is_given = password.size > 0 || parser->has_password_in_file;
+    if (parser->has_password_argument && secret->size == 0 && is_given) {
+        parser->error->kind = CONFIG_ERROR_WHOLE;
+        return config_refuse(&parser->error->reason,
+                             "The file, EIR_PASSWORD or EIR_PASSWORD_FILE gives a password, and an "
+                             "empty --requirepass lets everybody in: remove one of them");
+    }
+    if (password.size == 0 || parser->has_password_argument) return true;
+    bool is_read = option_read(parser, config_row_find(BYTES("requirepass")), &password, 1);
+    ensure(is_read);
+    secret->is_from_elsewhere = true;
+    return true;
+}
+
+/* All that a start reads. The file, standard input and the options are one text. */
+struct sources {
+    struct bytes text;
+    size_t file_size, options_offset;
+    struct bytes password;
+};
+
+static bool whole_read(struct config *config, struct disk *disk, struct sources sources,
+                       struct config_error *error)
 {
     struct parser parser = { .config = config, .disk = disk, .error = error };
     parser.origin = CONFIG_FROM_FILE;
-    parser.file_size = file_size;
-    parser.options_offset = options_offset;
+    parser.file_size = sources.file_size;
+    parser.options_offset = sources.options_offset;
     parser.named = memory_alloc_zero(config_row_count() * sizeof(*parser.named));
-    bool is_read = text_read(&parser, text) && users_check(config, error);
+    bool is_read = text_read(&parser, sources.text) && password_take(&parser, sources.password) &&
+                   users_check(config, error);
     if (is_read) shape_default(&parser);
     is_read = is_read && opens_check(&parser) && whole_check(config, error);
     while (parser.open_count > 0) open_remove(&parser, parser.opens[0].row);
@@ -511,7 +548,8 @@ static bool whole_read(struct config *config, struct disk *disk, struct bytes te
 bool config_parse(struct config *config, struct disk *disk, struct bytes text,
                   struct config_error *error)
 {
-    return whole_read(config, disk, text, text.size, text.size, error);
+    return whole_read(config, disk, (struct sources){ text, text.size, text.size, BYTES_EMPTY },
+                      error);
 }
 
 /* The absolute form of a name: "." and ".." resolved by text alone. */
@@ -567,7 +605,9 @@ bool config_load(struct config *config, struct disk *disk, const char *directory
         buffer_append_byte(&text, '\n');
         buffer_append(&text, buffer_bytes(&arguments->options));
     }
-    bool is_read = whole_read(config, disk, buffer_bytes(&text), file_size, options_offset, error);
+    struct sources sources = { buffer_bytes(&text), file_size, options_offset,
+                               arguments->password };
+    bool is_read = whole_read(config, disk, sources, error);
     buffer_fini(&text);
 
     char *dir = absolute_path(directory, config->dir);

@@ -2,7 +2,8 @@
  *
  * The first line of an option is replaced, further ones go; options that are not at their default
  * and have no line are added at the end. Lines that are no options (include, rename-command) stay
- * as they are. */
+ * as they are. So do those of a password that came from elsewhere: a copy at the end of the file
+ * would override an included file, and would outlive a variable. */
 #include "base/memory.h"
 #include "config/internal.h"
 
@@ -35,11 +36,8 @@ static bool option_rewrite(struct rewrite *rewrite, const struct config_line *li
     const struct config_row *row = config_row_find(line->words[0]);
     if (row == NULL) return false;
     if (row->flags & CONFIG_FAULT) return true;
+    if (config_is_from_elsewhere(rewrite->config, row)) return false;
     bool *written = &rewrite->written[config_row_index(row)];
-    /* The file must stay good for a downgrade, unless its author has written that value. */
-    if (row->flags & CONFIG_NEW_DEFAULT && config_is_default(rewrite->config, row) &&
-        !bytes_is_word(line->words[line->count - 1], row->preset))
-        return true;
     if (!*written) row_append(rewrite->config, row, rewrite->into);
     *written = true;
     return true;
@@ -80,15 +78,6 @@ static void line_rewrite(struct rewrite *rewrite, struct bytes line)
     buffer_append_byte(rewrite->into, '\n');
 }
 
-/* Eir 0.3 refuses a file with an option that it does not know, so a value that an upgrade has only
- * implied gets no line. */
-static bool needs_line(const struct config *config, const struct config_row *row)
-{
-    if (config->is_voter_preference_implied && strcmp(row->name, "cluster-voter-preference") == 0)
-        return false;
-    return !config_is_default(config, row);
-}
-
 void config_rewrite_text(const struct config *config, struct bytes old, bool writes_all,
                          struct buffer *into)
 {
@@ -102,8 +91,8 @@ void config_rewrite_text(const struct config *config, struct bytes old, bool wri
 
     for (size_t i = 0; i < count; i++) {
         const struct config_row *row = config_row_at(i);
-        if (rewrite.written[i] || (!writes_all && !needs_line(config, row))) continue;
-        if (row->flags & CONFIG_FAULT) continue;
+        if (rewrite.written[i] || (!writes_all && config_is_default(config, row))) continue;
+        if (row->flags & CONFIG_FAULT || config_is_from_elsewhere(config, row)) continue;
         headline_append(&rewrite);
         row_append(config, row, into);
     }

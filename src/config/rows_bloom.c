@@ -39,9 +39,11 @@ static const struct config_row rows[] = {
               "of its kind.",
       .more = "Eir cannot find that out. A replica that lacks the named module loses them." },
     { .name = "bf.bloom-memory-usage-limit", .kind = &config_memory,
-      CONFIG_FIELD(bloom.size_max_bytes), .preset = "134217728", .max = INT64_MAX, OF_FILTERS,
+      CONFIG_FIELD(bloom.size_max_bytes), .preset = "0", .max = INT64_MAX, OF_FILTERS,
       .text = "Size in bytes beyond which clients cannot create or grow a Bloom filter of either "
-              "kind." },
+              "kind.",
+      .more = "With 0, it is 128 MB for valkey-bloom's kind, as in that module. For RedisBloom's "
+              "kind it is 512 MB, or `maxmemory` if that is more." },
     { .name = "bf-error-rate", FRACTION, CONFIG_FIELD(bloom.redis.rate), .preset = "0.01",
       OF_FILTERS,
       .text = "Default rate of false positives of RedisBloom's kind; more than 0.25 counts as "

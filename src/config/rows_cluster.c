@@ -126,7 +126,7 @@ static const struct config_row rows[] = {
               "primary and one replica can fail over." },
     { .name = "cluster-accept-loss", .kind = &config_enum, CONFIG_FIELD(cluster_accept_loss),
       .preset = "auto", .words = loss_words, .area = CONFIG_AREA_CLUSTER,
-      .flags = CONFIG_OURS | CONFIG_ALWAYS_SHARED | CONFIG_NEW_DEFAULT,
+      .flags = CONFIG_OURS | CONFIG_ALWAYS_SHARED,
       .text = "Whether a shard serves again without an absent node that may have newer data: auto, "
               "yes or no.",
       .more = "With auto it does so after a bounded wait, if its primary or a recent replica runs. "
@@ -189,7 +189,7 @@ static const struct config_row rows[] = {
       .area = CONFIG_AREA_CLUSTER,
       .text = "Of replicas that have the same data when their primary fails, the one with the "
               "lowest value is elected. A replica with more data always comes first.",
-      .more = "It is ignored while a replica of Valkey or of Eir before 0.4 takes part, and when a "
+      .more = "It is ignored while a replica of Valkey takes part, and when a "
               "primary hands over or has restarted. CLUSTER FAILOVER chooses a replica at any "
               "time." },
     { .name = "cluster-replica-validity-factor", .alias = "cluster-slave-validity-factor",

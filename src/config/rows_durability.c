@@ -45,8 +45,8 @@ static const struct config_row rows[] = {
       .words = compression_words, .area = CONFIG_AREA_SNAPSHOT,
       .text = "Compresses snapshots: each long string separately (yes, lzf), or the whole file "
               "(lz4, zstd).",
-      .more = "Valkey before 9.2 reads neither lz4 nor zstd; Eir reads lz4 since 0.2 and zstd "
-              "since 0.4. Before a downgrade, set it to yes, then run SAVE and, if the AOF is "
+      .more = "Valkey before 9.2 reads neither lz4 nor zstd. Before going "
+              "back to it, set it to yes, then run SAVE and, if the AOF is "
               "enabled, BGREWRITEAOF." },
     { .name = "rdbchecksum", .kind = &config_bool, CONFIG_FIELD(rdbchecksum), .preset = "yes",
       .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_SNAPSHOT,

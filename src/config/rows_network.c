@@ -54,9 +54,10 @@ static const struct config_row rows[] = {
       .preset = PRESET_HTTP_PORT, .max = 65535, .flags = CONFIG_OURS, .area = CONFIG_AREA_HTTP,
       .text = "HTTP port for the status page (/), Prometheus (/metrics) and health probes (/live, "
               "/ready); 0 disables it.",
-      .more = "Redis exporters usually use 9121. There is no authentication: the pages show "
-              "metrics and names, but no values. The status page names hot keys only if its "
-              "viewers could run HOTKEYS GET without a password." },
+      .more = "Redis exporters usually use 9121. The pages need no password, and show no "
+              "values. They name a search index only on the node's own machine, or to a visitor "
+              "who may read it. The status page names hot keys only if its viewers could run "
+              "HOTKEYS GET without a password." },
     { .name = "http-bind", .kind = &config_list, CONFIG_FIELD(http.bind), .preset = "* -::*",
       .flags = CONFIG_OURS, .area = CONFIG_AREA_HTTP,
       .text = "Addresses on which http-port listens, in the syntax of bind." },

@@ -231,7 +231,8 @@ static const struct config_row rows[] = {
       .more = "Clients send it with AUTH or HELLO, in clear text unless they use TLS. Guessing is "
               "fast, so make it long. It may contain any byte, written as \\xHH inside \"...\". A "
               "line such as \"user default on >one >other ~* &* +@all\" sets several passwords and "
-              "overrides this option." },
+              "overrides this option. The variables EIR_PASSWORD and EIR_PASSWORD_FILE override "
+              "this file, but not the command line." },
     { .name = "aclfile", .kind = &config_text, CONFIG_FIELD(aclfile), .preset = "",
       .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_SECURITY,
       .text = "File with users and their permissions, for ACL LOAD and ACL SAVE.",

@@ -48,7 +48,7 @@ static const struct config_row rows[] = {
       .area = CONFIG_AREA_CLIENTS,
       .text = "Databases in which proxy-port splits MGET, MSET, DEL and similar commands by slot.",
       .more = "They are not atomic then, and a pipeline keeps its order only for each key. This is "
-              "meant for caches." },
+              "meant for caches. Leave out database 0, which a client gets without asking." },
     { .name = "proxy-timeout", .kind = &config_int, CONFIG_FIELD(standalone.proxy_timeout_ms),
       .preset = "5000", .min = 100, .max = 3600000, .flags = CONFIG_OURS,
       .area = CONFIG_AREA_CLIENTS,

@@ -124,6 +124,10 @@ bool config_set(struct config *config, const struct bytes *pairs, size_t pair_co
         if (row->offset == offsetof(struct config, requirepass) &&
             !config_equal(draft, config, row))
             draft->requirepass_sets++;
+        /* Nor must it make CONFIG REWRITE copy a password into the file. */
+        if (row->kind == &config_any_bytes && config_equal(draft, config, row))
+            ((struct config_secret *)config_field(draft, row))->is_from_elsewhere =
+                config_is_from_elsewhere(config, row);
     }
     config_swap(config, draft);
     result->before = draft;

@@ -153,6 +153,8 @@ struct config_percentiles {
 struct config_secret {
     char *data; /* owned; NULL while size is 0 */
     size_t size;
+    /* It came from the environment or an included file, so CONFIG REWRITE does not copy it. */
+    bool is_from_elsewhere;
 };
 
 static inline struct bytes config_secret_bytes(const struct config_secret *secret)

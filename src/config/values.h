@@ -225,7 +225,6 @@ struct config {
     int64_t cluster_silence_timeout_ms;
     enum config_consensus cluster_consensus;
     enum config_voters cluster_voter_preference;
-    bool is_voter_preference_implied; /* by metadata of Eir 0.3, which lack it */
     bool cluster_voter_only;
     bool cluster_rebalance;
     enum config_loss cluster_accept_loss;

@@ -62,16 +62,6 @@ void config_warn_of_adjusted(struct config *config, const struct config_row *row
     keep(&config->adjusted, &message);
 }
 
-/* Nothing tells a file of Eir 0.4 from one of Valkey 9.2, so both get this warning. */
-static void warn_of_script_limit(const struct config *config, config_warning_visit visit,
-                                 void *context)
-{
-    if (config->maxmemory_scripts_bytes == 0 || config->script_memory_limit_bytes != 0) return;
-    visit(context, true,
-          "Option maxmemory-scripts only bounds the cache of EVAL, as in Valkey. To limit the "
-          "memory of running scripts, as it did up to Eir 0.4, set script-memory-limit");
-}
-
 static bool is_loopback(const char *address)
 {
     if (address[0] == '-') address++;
@@ -97,7 +87,6 @@ void config_warnings(const struct config *config, config_warning_visit visit, vo
     }
     visit_kept(&config->ignored, visit, context);
     visit_kept(&config->adjusted, visit, context);
-    warn_of_script_limit(config, visit, context);
     /* No refusal: a node starts with such a seed, as with any name that is not found. */
     for (size_t i = 0; i < config->cluster_seeds.count; i++)
         if (strchr(config->cluster_seeds.items[i].host, '/') != NULL)
@@ -115,6 +104,4 @@ void config_warnings_of_change(const struct config *config, const struct config 
             row_warn(config, row, visit, context);
     }
     visit_kept(&config->adjusted, visit, context);
-    if (config->maxmemory_scripts_bytes != before->maxmemory_scripts_bytes)
-        warn_of_script_limit(config, visit, context);
 }

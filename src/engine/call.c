@@ -80,7 +80,9 @@ bool call_timeout_ms(struct call *call, uint32_t index, time_ms *deadline_ms)
 
 time_us call_wall_us(const struct call *call)
 {
-    return engine_wall_us(call->engine, call->engine->request_ticks);
+    const struct engine *engine = call->engine;
+    bool is_late = engine->runner.coroutine.state == COROUTINE_RUNNING && busy_frees_time(engine);
+    return engine_wall_us(engine, is_late ? engine->ticks() : engine->request_ticks);
 }
 
 struct key call_key_beside(const struct call *call, uint32_t index)
@@ -222,6 +224,12 @@ void reply_error_bytes(struct call *call, struct bytes text, bool is_new)
     fail(call, text);
     if (is_new) count_error(call->engine, text, false);
     resp_error_bytes(call->writer, text);
+}
+
+void reply_error_without_code(struct call *call, struct bytes text)
+{
+    engine_count_error(call->engine, BYTES("ERR"));
+    reply_error_bytes(call, text, false);
 }
 
 struct command_entry *call_find_original(const struct call *call, struct bytes name)

@@ -202,6 +202,8 @@ void reply_error_format(struct call *call, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* An error of somebody else's making, which may hold any bytes; `is_new`: not counted before. */
 void reply_error_bytes(struct call *call, struct bytes text, bool is_new);
+/* For an error that begins with a user's text in place of a code. It is counted as ERR. */
+void reply_error_without_code(struct call *call, struct bytes text);
 void reply_syntax_error(struct call *call);
 void reply_wrong_arity(struct call *call);
 void reply_wrong_type(struct call *call);
@@ -266,7 +268,8 @@ static inline bool call_is_hidden(const struct call *call, uint32_t index)
 }
 /* Tells MONITOR now: for a row with CMD_SKIP_MONITOR whose own calls come behind it (EVAL). */
 void call_show(struct call *call);
-/* Unix time when the request began; for all of a transaction it is the same. */
+/* Unix time when the request began; for all of a transaction it is the same. Only in a script that
+ * has become slow is it the present time, so that a loop which waits for TIME ends. */
 time_us call_wall_us(const struct call *call);
 
 void notify_event(struct call *call, uint32_t class, const char *event, const struct key *key);

@@ -84,6 +84,8 @@ void coroutine_keep_aborted(struct engine *engine);
 
 /* When a running script starts to cause BUSY errors, and the error's text (in wait/busy.c). */
 time_ms busy_from_ms(const struct engine *engine);
+/* Whether the running script has taken so long that its TIME no longer stands still. */
+bool busy_frees_time(const struct engine *engine);
 const char *busy_text(const struct engine *engine);
 
 #endif

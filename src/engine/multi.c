@@ -134,6 +134,22 @@ static void run_queue(struct call *exec)
     if (session->deferred != NULL) deferred_reply_withhold(engine, session, start);
 }
 
+void multi_run_one(struct engine *engine, struct session *session,
+                   const struct queued_command *queued, struct resp_writer *writer)
+{
+    ensure(engine->running == NULL);
+    ensure(!(queued->entry->flags & (CMD_READ | CMD_WRITE)));
+    struct call call;
+    call_init(&call, engine, session, queued->entry, queued->argv, queued->argc);
+    call.writer = writer;
+    engine->request_bytes = 0;
+    engine->running = session;
+    session->flags |= SESSION_EXECUTING;
+    if (!(session->flags & SESSION_RESTRICTED) || acl_permit(&call)) engine_run_call(engine, &call);
+    session->flags &= ~(uint32_t)SESSION_EXECUTING;
+    engine->running = NULL;
+}
+
 /* --- the conditions of EXEC -------------------------------------------------------------- */
 
 enum condition { IF_EQUAL, IF_UNEQUAL, IF_ABSENT, IF_PRESENT, IF_UNKNOWN };

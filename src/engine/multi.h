@@ -28,6 +28,10 @@ static inline bool multi_has_conditions(const struct call *call)
 {
     return call->entry->flags & CMD_IS_EXEC && call->argc > 1;
 }
+/* Runs one command of the session's transaction, outside of a turn and after engine_begin. This is
+ * for the proxy, whose primary has run the others. The command must not use the keyspace. */
+void multi_run_one(struct engine *engine, struct session *session,
+                   const struct queued_command *queued, struct resp_writer *writer);
 /* Ends the transaction, if there is one, and forgets all watches. */
 void multi_discard(struct engine *engine, struct session *session);
 

@@ -269,6 +269,12 @@ struct shared *entry_string_shared(const struct entry *entry)
     return string_bytes(string).size < STRING_SHARE_MIN ? NULL : string_shared(string);
 }
 
+void entry_string_before_write(const struct entry *entry, size_t offset, size_t size)
+{
+    ensure(entry_type(entry) == VALUE_STRING);
+    if (entry_form(entry) == FORM_POINTER) string_before_write(entry_value(entry), offset, size);
+}
+
 /* Valkey says "embstr" of a string that fits, with its key, into one block of 128 bytes beside
  * header, expiry and size fields; a key of 32 bytes and more takes two bytes more for its size. */
 static bool looks_embedded(const struct entry *entry)

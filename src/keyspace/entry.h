@@ -36,6 +36,10 @@ bool entry_is_integer(const struct entry *entry);
  * a smaller one. Borrowed: output_append_shared takes its own reference. */
 struct shared *entry_string_shared(const struct entry *entry);
 
+/* Lets snapshots keep `size` bytes of a string from `offset` on, which are about to change. Call it
+ * for any bytes that keyspace_open_string was not asked for. */
+void entry_string_before_write(const struct entry *entry, size_t offset, size_t size);
+
 /* The object of a value that is not in place: the collections. Borrowed. */
 void *entry_value(const struct entry *entry);
 /* A collection that was converted or moved while it was edited: takes the old one's place, which

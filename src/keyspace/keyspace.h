@@ -130,11 +130,11 @@ struct entry *keyspace_put_value(struct keyspace *keyspace, const struct access 
 /* Appends to a string or creates it; returns the new size. The key holds no other type. */
 size_t keyspace_append(struct keyspace *keyspace, const struct access *access,
                        const struct key *key, struct bytes more);
-/* The string's bytes for writing, at least `size` of them, new ones zero (SETRANGE, SETBIT,
- * BITFIELD, PFADD); creates the key when absent. Counts as modified. Valid until the next call.
- * The key holds no other type; size is at most STRING_SIZE_MAX. */
+/* Returns the start of a string, of which the caller may write `size` bytes from `offset` on, until
+ * the next call. The string is created or extended with zeros so that it has them, up to
+ * STRING_SIZE_MAX. It counts as modified. The key holds no other type. */
 char *keyspace_open_string(struct keyspace *keyspace, const struct access *access,
-                           const struct key *key, size_t size);
+                           const struct key *key, size_t offset, size_t size);
 
 /* False when it was absent. A large value goes to the garbage. */
 bool keyspace_delete(struct keyspace *keyspace, const struct access *access, const struct key *key);

@@ -197,6 +197,7 @@ struct snapshot_iterator_progress snapshot_iterator_progress(
     struct snapshot_iterator_progress progress = iterator->progress;
     progress.keys_done += iterator->preserved.large_done;
     progress.kept_size = iterator->preserved.kept_size;
+    progress.replaced_size = iterator->preserved.replaced_size;
     return progress;
 }
 
@@ -269,7 +270,7 @@ static void encode_cell(void *context, const struct table_cell *cell)
     struct range_visit *visit = context;
     struct snapshot_iterator *iterator = visit->iterator;
     visit->key.entry = table_cell_entry(cell);
-    if (entry_type(visit->key.entry) != VALUE_STRING &&
+    if (entry_form(visit->key.entry) == FORM_POINTER &&
         preserved_add(&iterator->preserved, &visit->key))
         return;
     iterator->spent += iterator->encoder->key(iterator->encoder, &visit->key);
@@ -404,6 +405,13 @@ void snapshot_iterators_save_key(struct keyspace *keyspace, const struct key *ke
 void snapshot_iterators_before_edit(struct keyspace *keyspace, const struct key *key)
 {
     snapshot_iterators_before_change(keyspace, key);
+}
+
+void snapshot_iterators_follow_value(struct keyspace *keyspace, uintptr_t address, void *value)
+{
+    if (address == (uintptr_t)value) return;
+    for (struct snapshot_iterator *at = keyspace->iterators; at != NULL; at = at->next)
+        preserved_follow(&at->preserved, address, value);
 }
 
 bool snapshot_iterators_adopt_value(struct keyspace *keyspace, enum value_type type, void *value)

@@ -39,13 +39,13 @@ struct snapshot_iterator_table {
 
 /* The callbacks by which a snapshot iterator encodes keys. The owner embeds them in its state. */
 struct snapshot_iterator_encoder {
-    /* Encodes a whole key and returns the approximate number of bytes produced. Strings of any size
-     * come here. A long one is best kept by reference (entry_string_shared), which also keeps it
-     * unchanged. */
+    /* Encodes a whole key and returns the approximate number of bytes produced. A string of up
+     * to STRING_PIECE_SIZE comes here, and is best kept by reference (entry_string_shared), which
+     * also keeps it unchanged. */
     size_t (*key)(struct snapshot_iterator_encoder *encoder,
                   const struct snapshot_iterator_key *key);
-    /* Encodes the next piece of a large collection; returns true after the last. Only one
-     * collection is in progress at a time. It may have changed, so the encoder must take all its
+    /* Encodes the next piece of a large collection or string; returns true after the last. Only
+     * one value is in progress at a time. It may have changed, so the encoder must take all its
      * content from the key's reader. Whole keys may come between its pieces. If NULL, large
      * collections are encoded whole too. */
     bool (*piece)(struct snapshot_iterator_encoder *encoder,
@@ -75,10 +75,11 @@ bool snapshot_iterator_read(struct snapshot_iterator *iterator, size_t bytes);
 void snapshot_iterator_drop(struct snapshot_iterator *iterator);
 
 struct snapshot_iterator_progress {
-    uint64_t keys;       /* the total number of keys in the snapshot */
-    uint64_t keys_done;  /* keys that the snapshot has encoded so far */
-    uint64_t keys_early; /* keys encoded early because of a write; included in keys_done */
-    size_t kept_size;    /* bytes that readers keep of collections that writes have changed */
+    uint64_t keys;        /* the total number of keys in the snapshot */
+    uint64_t keys_done;   /* keys that the snapshot has encoded so far */
+    uint64_t keys_early;  /* keys encoded early because of a write; included in keys_done */
+    size_t kept_size;     /* bytes that readers keep of collections that writes have changed */
+    size_t replaced_size; /* bytes of long strings that only the snapshot still needs */
 };
 struct snapshot_iterator_progress snapshot_iterator_progress(
     const struct snapshot_iterator *iterator);

@@ -25,7 +25,8 @@ struct preserved {
     struct number_map large_by_value;
     bool is_first_begun;
     uint64_t large_done;
-    size_t kept_size; /* the bytes that the readers of those collections keep */
+    size_t kept_size;     /* the bytes that the readers of those collections keep */
+    size_t replaced_size; /* the bytes of the queued strings that no key has any more */
     /* Owned references that keep flushed, unread tables alive until the iterator ends. */
     struct pin *for_tables;
     /* Owned references that keep flushed tables alive while large collections wait to be encoded,
@@ -36,9 +37,11 @@ struct preserved {
 void preserved_init(struct preserved *preserved, struct keyspace *keyspace,
                     struct snapshot_iterator_encoder *encoder);
 void preserved_fini(struct preserved *preserved);
-/* If the key's value is a large collection, queues it to be encoded in pieces and returns true. */
+/* If the key's value is large, queues it to be encoded in pieces and returns true. */
 bool preserved_add(struct preserved *preserved, const struct snapshot_iterator_key *key);
 bool preserved_has(const struct preserved *preserved, const void *value);
+/* Notes that a value, if it is queued, has moved from `address`. */
+void preserved_follow(struct preserved *preserved, uintptr_t address, void *value);
 /* Encodes one piece of the first queued collection. Returns false if the queue is empty. */
 bool preserved_read(struct preserved *preserved);
 /* Keeps a queued collection from being freed after it has left the keyspace. */
@@ -62,6 +65,8 @@ static inline void snapshot_iterators_before_change(struct keyspace *keyspace,
 
 /* Whether a snapshot keeps pointers to or into this value, so that no part of it may move. */
 bool snapshot_iterators_hold_value(const struct keyspace *keyspace, const void *value);
+/* Called after a string was opened for writing, which may have moved it from `address`. */
+void snapshot_iterators_follow_value(struct keyspace *keyspace, uintptr_t address, void *value);
 /* Called when no key refers to the object any more. Returns true if iterators still need it and
  * have taken ownership. */
 bool snapshot_iterators_adopt_value(struct keyspace *keyspace, enum value_type type, void *value);

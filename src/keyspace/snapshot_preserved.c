@@ -4,10 +4,12 @@
  * A large collection is not encoded with its bucket, because a write to a small neighbouring key
  * would pay for that. The iterator copies only the entry, and identifies the object by its address
  * from then on. The key can then be renamed, moved, deleted or given another TTL at no cost. It
- * can be edited too, because the iterator opens a reader of it (types/value_reader.h). */
+ * can be edited too, because the iterator opens a reader of it (types/value_reader.h). A long
+ * string is treated like a collection. */
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "keyspace/snapshot_iterator_internal.h"
+#include "types/string_reader.h"
 
 #define PARTS_SAMPLED 3
 
@@ -30,7 +32,8 @@ struct large_value {
     /* A counted reference that keeps the value alive for the snapshot after its key is gone. NULL
      * while a key still owns the value. */
     struct shared_garbage *shared_garbage;
-    size_t own_size; /* the bytes of this record, the shell and the reader when it opened */
+    size_t own_size;      /* the bytes of this record, the shell and the reader when it opened */
+    size_t replaced_size; /* what was unread of a string when its key went; otherwise 0 */
 };
 
 /* ---- Garbage that is still read ---- */
@@ -95,6 +98,7 @@ static struct large_value *large_find(const struct preserved *preserved, const v
 static void large_destroy(struct preserved *preserved, struct large_value *large)
 {
     preserved->kept_size -= large->own_size;
+    preserved->replaced_size -= large->replaced_size;
     memory_waits(MEMORY_SNAPSHOTS, -(int64_t)large->own_size);
     number_map_remove(&preserved->large_by_value, (uintptr_t)large->value);
     list_remove(&large->link);
@@ -113,17 +117,23 @@ void preserved_fini(struct preserved *preserved)
     pins_release(&preserved->for_tables, preserved->keyspace);
 }
 
+static bool is_large(const struct content *content)
+{
+    if (content->type == VALUE_STRING)
+        return string_bytes(content->pointer).size > STRING_PIECE_SIZE;
+    /* Only a collection that consists of several allocations is encoded in pieces. Any other is
+     * encoded at once. */
+    return value_free_effort(content->type, content->pointer) > 1 &&
+           value_memory(content->type, content->pointer, PARTS_SAMPLED) > ITERATOR_PIECE_BYTES;
+}
+
 bool preserved_add(struct preserved *preserved, const struct snapshot_iterator_key *key)
 {
     const struct entry *entry = key->entry;
     if (preserved->encoder->piece == NULL) return false;
     struct content content = entry_content(entry);
-    ensure(content.type != VALUE_STRING);
-    /* Only a collection that consists of several allocations is encoded in pieces. Any other is
-     * encoded at once. */
-    if (value_free_effort(content.type, content.pointer) <= 1) return false;
-    if (value_memory(content.type, content.pointer, PARTS_SAMPLED) <= ITERATOR_PIECE_BYTES)
-        return false;
+    ensure(content.form == FORM_POINTER);
+    if (!is_large(&content)) return false;
 
     int64_t used_before = memory_used_by_thread();
     struct large_value *large = memory_alloc_zero(sizeof(*large));
@@ -151,6 +161,17 @@ bool preserved_has(const struct preserved *preserved, const void *value)
     return large_find(preserved, value) != NULL;
 }
 
+void preserved_follow(struct preserved *preserved, uintptr_t address, void *value)
+{
+    struct large_value *large = number_map_find(&preserved->large_by_value, address);
+    if (large == NULL) return;
+    ensure(large->key.reader->value == value);
+    number_map_remove(&preserved->large_by_value, address);
+    number_map_put(&preserved->large_by_value, (uintptr_t)value, large);
+    large->value = value;
+    entry_value_set(large->shell, value);
+}
+
 bool preserved_read(struct preserved *preserved)
 {
     struct large_value *large = large_first(preserved);
@@ -171,4 +192,6 @@ void preserved_pin_value(struct preserved *preserved, const void *value,
     ensure(large != NULL && large->shared_garbage == NULL);
     large->shared_garbage = shared_garbage;
     shared_garbage->references++;
+    if (entry_type(large->shell) == VALUE_STRING) large->replaced_size = large->key.reader->left;
+    preserved->replaced_size += large->replaced_size;
 }

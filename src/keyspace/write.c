@@ -2,6 +2,7 @@
 #include "base/ensure.h"
 #include "base/table_inline.h"
 #include "keyspace/internal.h"
+#include "keyspace/snapshot_iterator_internal.h"
 
 /* The value of a key that gets another one. */
 static inline void discard_before(struct keyspace *keyspace, const struct key *key,
@@ -84,12 +85,19 @@ struct entry *keyspace_put_value(struct keyspace *keyspace, const struct access 
     return put_content(keyspace, access, key, cell, &content, put);
 }
 
-/* The string for writing, `*size` bytes of it, or as many as it has. */
+/* keyspace_open_string for a key that exists. */
 static char *open_text(struct keyspace *keyspace, const struct access *access,
-                       const struct key *key, struct table_cell *cell, size_t size)
+                       const struct key *key, struct table_cell *cell, size_t offset, size_t size)
 {
     char *text;
-    struct entry *entry = entry_open_text(table_cell_entry(cell), size, &text);
+    struct entry *entry = table_cell_entry(cell);
+    bool may_have_readers = keyspace->iterators != NULL && entry_form(entry) == FORM_POINTER;
+    uintptr_t address = may_have_readers ? (uintptr_t)entry_value(entry) : 0;
+    entry = entry_open_text(entry, offset + size, &text);
+    if (may_have_readers) {
+        snapshot_iterators_follow_value(keyspace, address, entry_value(entry));
+        entry_string_before_write(entry, offset, size);
+    }
     table_cell_set_entry(cell, entry);
     gate_touch(keyspace, access, entry);
     gate_tell(keyspace, access, key, CHANGE_MODIFIED);
@@ -97,16 +105,17 @@ static char *open_text(struct keyspace *keyspace, const struct access *access,
 }
 
 char *keyspace_open_string(struct keyspace *keyspace, const struct access *access,
-                           const struct key *key, size_t size)
+                           const struct key *key, size_t offset, size_t size)
 {
-    ensure(size <= STRING_SIZE_MAX);
+    ensure(offset <= STRING_SIZE_MAX);
+    ensure(size <= STRING_SIZE_MAX - offset);
     struct table_cell *cell = gate_live_cell(keyspace, access, key);
-    if (cell != NULL) return open_text(keyspace, access, key, cell, size);
+    if (cell != NULL) return open_text(keyspace, access, key, cell, offset, size);
 
-    struct content content = content_of_text(bytes_of(NULL, size), PUT_EDITED);
+    struct content content = content_of_text(bytes_of(NULL, offset + size), PUT_EDITED);
     struct entry *entry = put_content(keyspace, access, key, cell, &content, PUT_PLAIN);
     char *text;
-    struct entry *same = entry_open_text(entry, size, &text);
+    struct entry *same = entry_open_text(entry, offset + size, &text);
     ensure(same == entry); /* it has that size already */
     return text;
 }
@@ -121,7 +130,7 @@ size_t keyspace_append(struct keyspace *keyspace, const struct access *access,
     }
     size_t before = entry_string_size(table_cell_entry(cell));
     ensure(more.size <= STRING_SIZE_MAX - before);
-    char *text = open_text(keyspace, access, key, cell, before + more.size);
+    char *text = open_text(keyspace, access, key, cell, before, more.size);
     if (more.size > 0) memcpy(text + before, more.data, more.size);
     return before + more.size;
 }

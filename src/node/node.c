@@ -57,7 +57,6 @@
 #include "node/migrate/migrate.h"
 #include "node/proxy/proxy.h"
 #include "node/relay/relay.h"
-#include "node/repl/compat.h"
 #include "node/repl/cutover.h"
 #include "node/repl/failover.h"
 #include "node/repl/follow.h"
@@ -110,7 +109,6 @@ static const struct service *const services[] = {
     &migrate_service,
     &long_script_service, /* before clients, which resume the script, and before failover, which
                              it may start */
-    &compat_service,      /* begins before the bus and replication connect to a primary */
     &failover_service,
     &failover_order_service,
     &indexes_service,

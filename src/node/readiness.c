@@ -19,6 +19,7 @@
  *
  * A primary without a lease, or with a failing disk, stays ready. An orchestrator withdraws the
  * address of an unready node, and this one still has to answer its peers and its readers. */
+#include "base/release.h"
 #include "cluster/group_view.h"
 #include "cluster/in_sync_view.h"
 #include "cluster/placement/seeds.h"
@@ -219,6 +220,27 @@ static const char *why_not_in_cluster(struct node *node, const struct replica_vi
     return status.serves ? "the cluster is down" : status.why_not;
 }
 
+static bool knows_outdated_member(const struct node *node)
+{
+    for (size_t i = 1; i < cluster_peer_count(node->cluster); i++) {
+        struct cluster_peer_view peer;
+        cluster_peer_view(node->cluster, i, &peer);
+        if (peer.is_outdated) return true;
+    }
+    return false;
+}
+
+/* Members that are refused for their release seem to be missing, but they run. If this node counted
+ * as waiting for them, a rollout would go on to stop the only copies. */
+static const char *why_not_as_member(struct node *node, const struct replica_view *replica)
+{
+    const char *why_not = why_not_in_cluster(node, replica);
+    bool works =
+        node->healthy_ms == node->clock.now_ms &&
+        (cluster_peer_primary(node->cluster, 0) < 0 || replica->state == REPLICA_CONNECTED);
+    return !works && knows_outdated_member(node) ? "a member " RELEASE_REFUSAL : why_not;
+}
+
 const char *node_why_not_ready(struct node *node)
 {
     if (node_is_loading(node)) return "the dataset is being loaded";
@@ -229,7 +251,7 @@ const char *node_why_not_ready(struct node *node)
     struct replica_view replica;
     replica_look(node->replica, &replica);
     return node->cluster == NULL ? why_not_standalone(node, &replica)
-                                 : why_not_in_cluster(node, &replica);
+                                 : why_not_as_member(node, &replica);
 }
 
 const char *node_why_not_serving(const struct node *node)

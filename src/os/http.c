@@ -163,9 +163,14 @@ static void take_request(struct http *http, struct http_client *client,
         return;
     }
     struct http_answer answer = { .status = 200 };
-    struct socket_address remote = { .port = 0 }, local;
+    struct socket_address remote = { .port = 0 }, local = { .port = 0 };
     (void)loop_names(http->loop, client->handle, &remote, &local);
-    const struct http_request request = { head->path, head->host, remote.ip, head->is_forwarded };
+    const struct http_request request = { head->path,
+                                          head->host,
+                                          remote.ip,
+                                          head->is_forwarded,
+                                          bytes_of(head->login.text, head->login.size),
+                                          .is_over_tcp = local.port != 0 };
     if (http->pages.answer(http->pages.context, &request, &answer)) {
         client_answer(http, client, &answer);
     } else {
@@ -368,10 +373,10 @@ void http_set_spare_files(struct http *http, size_t count, size_t ceiling)
                  CLIENTS_MIN + MIN(count, (size_t)(CLIENTS_MAX - CLIENTS_MIN)));
 }
 
-void *http_deliver(struct http *http, unsigned source, void *what)
+void http_deliver(struct http *http, unsigned source, void *what)
 {
     ensure(source < HTTP_SOURCES_MAX);
     void *before = atomic_exchange(&http->delivered[source], what);
+    ensure(before == NULL);
     loop_wake(http->loop);
-    return before;
 }

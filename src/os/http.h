@@ -10,8 +10,8 @@
 
 struct http;
 
-/* The most kinds of page that another thread can build. Each kind has a number below this limit. */
-#define HTTP_SOURCES_MAX 2
+/* The most pages that another thread can be building at once. Each has a number below this. */
+#define HTTP_SOURCES_MAX 16
 
 /* A request and all that it points to are borrowed for the callback. */
 struct http_request {
@@ -19,6 +19,8 @@ struct http_request {
     struct bytes host;     /* the requested host with its port; empty: none, or more than one */
     const char *remote_ip; /* the client's IP address; empty: unknown */
     bool is_forwarded;     /* the request has a header field that proxies add */
+    struct bytes login;    /* "user:password"; empty: none */
+    bool is_over_tcp;
 };
 
 struct http_answer {
@@ -58,8 +60,7 @@ void http_set_spare_files(struct http *http, size_t count, size_t ceiling);
 enum err http_take_shortage(struct http *http);
 
 /* Thread-safe. Hands the HTTP server `what`, the data of the page `source` that clients wait for.
- * If the previously delivered data were not consumed yet, returns them, and the caller owns them
- * again; otherwise returns NULL. */
-NODISCARD void *http_deliver(struct http *http, unsigned source, void *what);
+ * The last delivery for that source must have reached the callback `delivered`. */
+void http_deliver(struct http *http, unsigned source, void *what);
 
 #endif

@@ -67,6 +67,28 @@ static time_ms read_timeout(struct bytes text)
     return MAX((time_ms)(seconds * 1000), 1);
 }
 
+/* Reads the value of an Authorization field: the word Basic, and the login in Base64. */
+static void read_login(struct bytes value, struct http_login *login)
+{
+    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    struct bytes scheme = before(value, ' ');
+    struct bytes code = before(bytes_trim(bytes_from(value, scheme.size)), '=');
+    login->size = 0;
+    if (!bytes_is_word(scheme, "basic") || code.size * 3 / 4 > HTTP_LOGIN_MAX) return;
+    size_t size = 0;
+    unsigned bits = 0, bit_count = 0;
+    for (size_t i = 0; i < code.size; i++) {
+        ptrdiff_t digit = bytes_index_of(bytes_of(digits, sizeof(digits) - 1), code.data[i]);
+        if (digit < 0) return;
+        bits = (bits & 0xff) << 6 | (unsigned)digit;
+        bit_count += 6;
+        if (bit_count < 8) continue;
+        bit_count -= 8;
+        login->text[size++] = (char)(bits >> bit_count & 0xff);
+    }
+    login->size = size;
+}
+
 /* The Host fields that the parser has seen so far. */
 struct hosts {
     struct bytes last;
@@ -105,6 +127,7 @@ static bool read_field(struct bytes line, struct http_head *head, struct hosts *
     struct bytes value = bytes_trim(bytes_from(line, name.size + 1));
     if (bytes_is_word(name, "x-prometheus-scrape-timeout-seconds"))
         head->timeout_ms = read_timeout(value);
+    if (bytes_is_word(name, "authorization")) read_login(value, &head->login);
     if (bytes_is_word(name, "host")) *hosts = (struct hosts){ value, hosts->count + 1 };
     head->is_forwarded |= is_added_by_proxies(name);
     return true;

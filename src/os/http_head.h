@@ -10,6 +10,14 @@ enum http_verdict {
     HTTP_MALFORMED,
 };
 
+#define HTTP_LOGIN_MAX 1024
+
+/* The decoded "user:password" of Basic authentication (RFC 7617). */
+struct http_login {
+    size_t size; /* 0: there is none, or it is malformed or too long */
+    char text[HTTP_LOGIN_MAX];
+};
+
 struct http_head {
     struct bytes method;
     struct bytes path; /* the path of the requested URL, without host and query */
@@ -19,6 +27,7 @@ struct http_head {
     size_t size;       /* the bytes of the request line, the headers and the final empty line */
     /* The client's timeout, from Prometheus's scrape timeout header; 0: not given. */
     time_ms timeout_ms;
+    struct http_login login;
 };
 
 /* Parses an HTTP request line and its headers. The slices in `head` point into `input`. */

@@ -26,6 +26,7 @@ struct socket_address {
     char ip[108]; /* numeric, or the path of a unix socket */
     uint16_t port;
     bool is_unix;
+    bool is_abstract;     /* the unix socket has a name, but no file */
     bool is_one_of_many;  /* to connect to: others are tried if it keeps silent for seconds */
     unsigned permissions; /* of a path to listen on; 0: as the umask says */
     bool has_group;       /* the path shall belong to it */

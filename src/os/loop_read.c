@@ -87,9 +87,11 @@ static void read_on(struct loop *loop, loop_handle handle, size_t got)
     struct place *place = &loop->places[handle];
     /* A read that does not fill the buffer usually shows that nothing is left to read. The
      * exceptions are a socket with urgent data or a pending end of file, and any pipe. */
-    bool may_have_more = place->has_ended || place->has_urgent || place->is_pipe;
-    if (got == 0) place->has_urgent = false;
-    if (got == READ_SIZE || (got > 0 && may_have_more && !place->is_ringed))
+    bool may_have_more = got > 0 && (place->has_ended || place->is_pipe);
+    /* While a signal is pending, a read that begins at urgent data even finds nothing. */
+    if (got == 0 && place->has_urgent) place->has_urgent = socket_is_readable(place->fd);
+    may_have_more |= place->has_urgent;
+    if (got == READ_SIZE || (may_have_more && !place->is_ringed))
         read_later(loop, handle);
     else if (place->is_ringed)
         uring_receive(loop, handle);

@@ -457,16 +457,31 @@ static bool is_continued(const struct loop_event *before, const struct loop_even
            before->bytes.data + before->bytes.size == event->bytes.data;
 }
 
+/* A receive that has left bytes in its socket goes on at once, so its next completion follows. If
+ * none does, a pending signal may have stopped it at urgent data, where it would wait for more
+ * input. Cancelling it starts a new read. */
+static void restart_if_stopped(struct loop *loop, const struct io_uring_cqe *last,
+                               const struct io_uring_cqe *next)
+{
+    if (last == NULL || !(last->flags & IORING_CQE_F_SOCK_NONEMPTY)) return;
+    if (!(last->flags & IORING_CQE_F_MORE) || (next != NULL && next->user_data == last->user_data))
+        return;
+    if (connection_of(loop, last->user_data) != NULL)
+        cancel_receive(loop, (uint32_t)last->user_data);
+}
+
 static size_t take_completions(struct loop *loop, struct loop_event *events, size_t capacity)
 {
     struct io_uring *ring = &loop->uring->ring;
     size_t count = 0;
     unsigned head;
     unsigned seen = 0;
-    struct io_uring_cqe *cqe;
+    struct io_uring_cqe *cqe, *last = NULL;
     io_uring_for_each_cqe(ring, head, cqe)
     {
         if (count == capacity) break;
+        restart_if_stopped(loop, last, cqe);
+        last = cqe;
         seen++;
         size_t more = completion_told(loop, cqe, &events[count]);
         if (more > 0 && count > 0 && is_continued(&events[count - 1], &events[count]))
@@ -474,6 +489,7 @@ static size_t take_completions(struct loop *loop, struct loop_event *events, siz
         else
             count += more;
     }
+    restart_if_stopped(loop, last, NULL);
     io_uring_cq_advance(ring, seen);
     return count;
 }

@@ -7,8 +7,8 @@ has_unwinder = cc.links('''
 tls_library = static_programs ? 'tls_library_static.c' : 'tls_library.c'
 os_lib = static_library('eir_os',
   files('alarm.c', 'append.c', 'channel.c', 'clock.c', 'connect.c', 'yield.c', 'crash.c',
-    'cgroup.c', 'cpu_limit.c', 'directory.c', 'disk.c', 'dry_disk.c', 'host.c', 'http.c',
-    'http_head.c', 'loop.c', 'loop_epoll.c', 'loop_places.c', 'loop_read.c', 'memory_limit.c',
+    'cgroup.c', 'cpu_limit.c', 'directory.c', 'disk.c', 'dry_disk.c', 'environment.c', 'host.c',
+    'http.c', 'http_head.c', 'loop.c', 'loop_epoll.c', 'loop_places.c', 'loop_read.c', 'memory_limit.c',
     'orphans.c', 'owner.c', 'pages.c', 'pipe_file.c', 'program.c',
     uring_dep.found() ? 'loop_uring.c' : 'loop_uring_absent.c', 'probe.c', 'process.c', 'resolve.c',
     'socket.c', 'symbols.c', 'terminal.c', 'title.c', 'worker.c', 'daemon.c'),

@@ -13,7 +13,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -297,21 +296,6 @@ enum err program_become(char *const *argv)
 {
     execvp(argv[0], argv);
     return err_from_errno(errno);
-}
-
-enum err program_hand_over(struct bytes content, struct buffer *path)
-{
-    /* NOLINTNEXTLINE(android-cloexec-memfd-create): the next program reads it */
-    int fd = memfd_create("eir", 0);
-    if (fd < 0) return err_from_errno(errno);
-    ssize_t written = write(fd, content.data, content.size);
-    if (written != (ssize_t)content.size) {
-        enum err err = err_from_errno(written < 0 ? errno : ENOSPC);
-        close(fd);
-        return err;
-    }
-    buffer_printf(path, "/proc/self/fd/%d", fd);
-    return ERR_NONE;
 }
 
 char *program_find(const char *name, const char *directories)

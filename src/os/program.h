@@ -50,9 +50,6 @@ NODISCARD enum err program_run(char *const *argv, const char *directory, time_ms
                                struct buffer *output);
 /* Replaces this process with the program argv[0], found in PATH. Returns only on failure. */
 NODISCARD enum err program_become(char *const *argv);
-/* Puts `content` into a file in memory that stays open in the program that this process becomes,
- * and appends the path under which that program can read it. It needs /proc, but no disk. */
-NODISCARD enum err program_hand_over(struct bytes content, struct buffer *path);
 /* The first executable file of this name in `directories`, which are separated as in PATH and may
  * be NULL. The caller owns the result; NULL: there is none. */
 char *program_find(const char *name, const char *directories);

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -27,8 +28,10 @@ static socklen_t any_address_from(const struct socket_address *address, union an
     memset(to, 0, sizeof(*to));
     if (address->is_unix) {
         to->local.sun_family = AF_UNIX;
-        if (strlen(address->ip) >= sizeof(to->local.sun_path)) return 0;
-        memcpy(to->local.sun_path, address->ip, strlen(address->ip) + 1);
+        /* An abstract name begins with a zero byte. */
+        size_t start = address->is_abstract ? 1 : 0;
+        if (start + strlen(address->ip) >= sizeof(to->local.sun_path)) return 0;
+        memcpy(to->local.sun_path + start, address->ip, strlen(address->ip) + 1);
         return sizeof(to->local);
     }
     if (inet_pton(AF_INET, address->ip, &to->ip4.sin_addr) == 1) {
@@ -97,10 +100,8 @@ enum err socket_listen(const struct socket_address *address, int backlog, int *f
     if (err) return err;
 
     int yes = 1;
-    if (address->is_unix)
-        unlink(address->ip);
-    else
-        setsockopt(*fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes));
+    if (address->is_unix && !address->is_abstract) unlink(address->ip);
+    if (!address->is_unix) setsockopt(*fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes));
     if (to.any.sa_family == AF_INET6) setsockopt(*fd, IPPROTO_IPV6, IPV6_V6ONLY, &yes, sizeof(yes));
     if (bind(*fd, &to.any, size) < 0) return fail_and_close(*fd);
     /* Before anybody can connect. */
@@ -272,6 +273,12 @@ enum err socket_read(int fd, char *into, size_t capacity, size_t *got)
 enum err socket_read_pipe(int fd, char *into, size_t capacity, size_t *got)
 {
     return read_result(read(fd, into, capacity), got);
+}
+
+bool socket_is_readable(int fd)
+{
+    struct pollfd watched = { .fd = fd, .events = POLLIN };
+    return poll(&watched, 1, 0) != 0; /* if interrupted, the caller must try a read */
 }
 
 void socket_reset_at_close(int fd)

@@ -44,6 +44,7 @@ void socket_end_output(int fd);
 /* *got is 0 when nothing is there now; ERR_CLOSED at the end of the stream. */
 NODISCARD enum err socket_read(int fd, char *into, size_t capacity, size_t *got);
 NODISCARD enum err socket_read_pipe(int fd, char *into, size_t capacity, size_t *got);
+bool socket_is_readable(int fd);
 /* Bytes that went; less than all when the socket is full or broken. */
 size_t socket_send(int fd, const struct iovec *slices, size_t count);
 

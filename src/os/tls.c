@@ -55,19 +55,26 @@ static long bio_control(BIO *bio, int order, long number, void *pointer)
 static void make_method(void)
 {
     method = openssl.BIO_meth_new(openssl.BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "eir");
-    ensure(method != NULL);
+    if (method == NULL) return;
     openssl.BIO_meth_set_read_ex(method, bio_read);
     openssl.BIO_meth_set_write_ex(method, bio_write);
     openssl.BIO_meth_set_ctrl(method, bio_control);
 }
 
+/* If OpenSSL fails here, the link has ended before it begins, and its `ssl` is NULL. */
 static struct tls_link *link_create(SSL_CTX *context)
 {
     pthread_once(&method_once, make_method);
     struct tls_link *link = memory_alloc_zero(sizeof(*link));
-    link->ssl = openssl.SSL_new(context);
-    BIO *bio = openssl.BIO_new(method);
-    ensure(link->ssl != NULL && bio != NULL);
+    BIO *bio = method != NULL ? openssl.BIO_new(method) : NULL;
+    if (bio != NULL) link->ssl = openssl.SSL_new(context);
+    if (link->ssl == NULL) {
+        link->end = ERR_MALFORMED;
+        link->fault = openssl.ERR_peek_last_error();
+        openssl.ERR_clear_error();
+        openssl.BIO_free(bio);
+        return link;
+    }
     openssl.BIO_set_data(bio, link);
     openssl.BIO_set_init(bio, 1);
     openssl.SSL_set_bio(link->ssl, bio, bio);
@@ -82,6 +89,7 @@ struct tls_link *tls_accept(const struct tls_setup *setup, enum tls_demand deman
         [TLS_NEEDS_CERTIFICATE] = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
     };
     struct tls_link *link = link_create(setup->accepting);
+    if (link->end) return link;
     openssl.SSL_set_verify(link->ssl, modes[demand], NULL);
     /* Let a TLS session be resumed only under the same requirement for client certificates. A
      * resumed session presents no certificate, so one from the client port must not be accepted on
@@ -95,6 +103,7 @@ struct tls_link *tls_accept(const struct tls_setup *setup, enum tls_demand deman
 struct tls_link *tls_connect(const struct tls_setup *setup, const char *name)
 {
     struct tls_link *link = link_create(setup->connecting);
+    if (link->end) return link;
     if (name != NULL && !SSL_set_tlsext_host_name(link->ssl, name)) openssl.ERR_clear_error();
     openssl.SSL_set_connect_state(link->ssl);
     return link;
@@ -188,7 +197,7 @@ void tls_fault(const struct tls_link *link, bool is_short, char *text, size_t ca
     openssl.ERR_error_string_n(link->fault, text, capacity);
     /* Append the result of the verification, because "certificate verify failed" does not
      * distinguish an expired certificate from an untrusted one. */
-    long verdict = openssl.SSL_get_verify_result(link->ssl);
+    long verdict = link->ssl != NULL ? openssl.SSL_get_verify_result(link->ssl) : X509_V_OK;
     size_t size = strlen(text);
     if (verdict != X509_V_OK)
         (void)snprintf(text + size, capacity - size, ": %s",
@@ -210,7 +219,7 @@ static void append_name(const ASN1_STRING *name, struct buffer *into)
 
 bool tls_has_peer_certificate(const struct tls_link *link)
 {
-    return openssl.SSL_get0_peer_certificate(link->ssl) != NULL &&
+    return link->ssl != NULL && openssl.SSL_get0_peer_certificate(link->ssl) != NULL &&
            openssl.SSL_get_verify_result(link->ssl) == X509_V_OK;
 }
 
@@ -255,8 +264,9 @@ const char *tls_try_handshake(const struct tls_setup *setup, enum tls_demand dem
 {
     struct tls_link *client = tls_connect(setup, NULL);
     struct tls_link *server = tls_accept(setup, demand);
-    openssl.SSL_set_verify(client->ssl, SSL_VERIFY_NONE, NULL);
-    openssl.SSL_set_verify(server->ssl, openssl.SSL_get_verify_mode(server->ssl), trust_any);
+    if (!client->end) openssl.SSL_set_verify(client->ssl, SSL_VERIFY_NONE, NULL);
+    if (!server->end)
+        openssl.SSL_set_verify(server->ssl, openssl.SSL_get_verify_mode(server->ssl), trust_any);
     do {
         pass_wire(server, client);
         pass_wire(client, server);

@@ -3,7 +3,6 @@
  * All files are read when the setup is created, including a CA directory, which OpenSSL would
  * otherwise read during handshakes. So a setup stays consistent while its files are replaced. */
 #include "base/digest.h"
-#include "base/ensure.h"
 #include "base/memory.h"
 #include "base/text.h"
 #include "os/clock.h"
@@ -95,7 +94,7 @@ static int verify(SSL_CTX *context, int purpose)
     STACK_OF(X509) *chain = NULL;
     SSL_CTX_get0_chain_certs(context, &chain);
     X509_STORE_CTX *check = openssl.X509_STORE_CTX_new();
-    ensure(check != NULL);
+    if (check == NULL) return X509_V_ERR_OUT_OF_MEM;
     bool fits = openssl.X509_STORE_CTX_init(check, openssl.SSL_CTX_get_cert_store(context),
                                             openssl.SSL_CTX_get0_certificate(context), chain) &&
                 (purpose == 0 || openssl.X509_STORE_CTX_set_purpose(check, purpose)) &&

@@ -74,9 +74,9 @@ static void append_marked(struct chunks *chunks, struct bytes bytes, struct mark
     chunks_append(chunks, bytes);
 }
 
-void chunks_append_string(struct chunks *chunks, struct bytes text)
+void chunks_append_marked(struct chunks *chunks, enum chunk_kind part, struct bytes bytes)
 {
-    append_marked(chunks, text, (struct mark){ .part = CHUNK_STRING });
+    append_marked(chunks, bytes, (struct mark){ .part = (uint8_t)part });
 }
 
 void chunks_append_shared(struct chunks *chunks, enum chunk_kind part, struct shared *shared,

@@ -20,8 +20,10 @@ struct chunks {
 };
 
 enum chunk_kind {
-    CHUNK_BYTES,  /* bytes that go into the snapshot as they are */
-    CHUNK_STRING, /* the content of an RDB string, without its length prefix */
+    CHUNK_BYTES,       /* bytes that go into the snapshot as they are */
+    CHUNK_STRING,      /* the content of an RDB string, without its length prefix */
+    CHUNK_STRING_SIZE, /* a size_t: the length of an RDB string that follows in pieces */
+    CHUNK_STRING_PIECE,
 };
 
 void chunks_fini(struct chunks *chunks);
@@ -38,7 +40,7 @@ static inline void chunks_append(struct chunks *chunks, struct bytes bytes)
     chunks->size += bytes.size;
 }
 
-void chunks_append_string(struct chunks *chunks, struct bytes text);
+void chunks_append_marked(struct chunks *chunks, enum chunk_kind part, struct bytes bytes);
 /* Appends bytes without copying them, and holds a reference to `shared`, which owns them. */
 void chunks_append_shared(struct chunks *chunks, enum chunk_kind part, struct shared *shared,
                           struct bytes bytes);

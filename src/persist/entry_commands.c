@@ -5,9 +5,9 @@
 #include "persist/entry_commands.h"
 
 #include "base/ensure.h"
-#include "base/index_record.h"
 #include "base/memory.h"
 #include "base/number.h"
+#include "index_format/record.h"
 #include "resp/reply.h"
 #include "types/bloom_codec.h"
 #include "types/bloom_reader.h"
@@ -17,6 +17,7 @@
 #include "types/quicklist.h"
 #include "types/set.h"
 #include "types/stream_groups.h"
+#include "types/string_reader.h"
 #include "types/zset.h"
 
 struct entry_commands {
@@ -225,6 +226,32 @@ static void step_document(struct entry_commands *cursor)
     cursor->step = step_expiry;
 }
 
+/* ---- Long strings ------------------------------------------------------------------------- */
+
+static void put_range(struct entry_commands *cursor, size_t offset, struct bytes bytes)
+{
+    char text[NUMBER_TEXT_MAX];
+    put_keyed(cursor, "SETRANGE");
+    put(cursor, bytes_of(text, number_print_unsigned(offset, text)));
+    put(cursor, bytes);
+}
+
+static void step_string_piece(struct entry_commands *cursor)
+{
+    struct value_reader *reader = cursor->reader;
+    size_t offset = reader->count - reader->left;
+    put_range(cursor, offset, string_reader_next(reader));
+    if (reader->left == 0) cursor->step = step_expiry;
+}
+
+/* Each piece is a command of its own, since other commands come between the pieces of a slot
+ * migration. The last byte goes first: a string that grew piece by piece would keep spare room. */
+static void step_string_size(struct entry_commands *cursor)
+{
+    put_range(cursor, cursor->reader->count - 1, bytes_of("", 1));
+    cursor->step = step_string_piece;
+}
+
 /* ---- Bloom filters ------------------------------------------------------------------------ */
 
 /* A chunk's cursor is 1 plus the size of the bits up to its end. */
@@ -412,9 +439,10 @@ struct entry_commands *entry_commands_create_with(const struct entry *entry,
     struct scratch scratch;
     switch (cursor->type) {
     case VALUE_STRING:
+        cursor->step = reader != NULL ? step_string_size : step_expiry;
+        if (reader != NULL) break;
         put_keyed(cursor, "SET");
         put(cursor, entry_string(entry, &scratch));
-        cursor->step = step_expiry;
         break;
     case VALUE_LIST:
         if (reader != NULL)

@@ -81,6 +81,8 @@ void rdb_put_little(struct rdb_writer *writer, uint64_t value, size_t size);
 void rdb_put_length(struct rdb_writer *writer, uint64_t length);
 /* As an integer, compressed where that is worth a try and shorter, or as it is. */
 void rdb_put_string(struct rdb_writer *writer, struct bytes text);
+/* Writes a string of `size` bytes that LZF has compressed. */
+void rdb_put_packed(struct rdb_writer *writer, struct bytes packed, size_t size);
 /* The same of a text that may be counted (else NULL): a draft only refers to that. */
 void rdb_put_shared(struct rdb_writer *writer, struct bytes text, struct shared *shared);
 /* A body of so many elements, framed, as a string. */
@@ -239,6 +241,8 @@ bool rdb_version_is_readable(int version, bool is_relaxed);
 const struct rdb_codec *rdb_codec_at(int version, uint8_t number);
 bool rdb_is_key_metadata(int version, uint8_t opcode);
 bool rdb_version_has_templates(int version);
+/* Returns what Redis 8.12 stores with this type or opcode, which Eir cannot read, or NULL. */
+const char *rdb_later_feature(int version, uint8_t number);
 /* The nine characters in the upper 54 bits of a module's number. */
 void rdb_module_name(uint64_t id, char name[RDB_MODULE_NAME_SIZE]);
 /* For a module's value, which begins with its id: if we have that type, takes the id and gives the

@@ -18,6 +18,7 @@ persist_lib = static_library('eir_persist',
     'chunks.c',
     'dump.c',
     'entry_commands.c',
+    'long_string.c',
     'other_formats.c',
     'rdb_bloom.c',
     'rdb_hash.c',
@@ -45,5 +46,5 @@ persist_lib = static_library('eir_persist',
     'unsupported.c',
     'ziplist.c',
   ),
-  include_directories: src_inc, dependencies: [keyspace_dep, types_dep, resp_dep, base_dep])
-persist_dep = declare_dependency(link_with: persist_lib, include_directories: src_inc, dependencies: [keyspace_dep, types_dep, resp_dep, base_dep])
+  include_directories: src_inc, dependencies: [keyspace_dep, types_dep, resp_dep, index_format_dep, base_dep])
+persist_dep = declare_dependency(link_with: persist_lib, include_directories: src_inc, dependencies: [keyspace_dep, types_dep, resp_dep, index_format_dep, base_dep])

@@ -27,7 +27,7 @@ enum phase { PHASE_HEAD, PHASE_FILTERS };
 
 static enum rdb_token refuse(struct rdb_cursor *cursor, enum bloom_fault fault)
 {
-    if (fault == BLOOM_TOO_LARGE || fault == BLOOM_TOO_MANY_HASHES)
+    if (fault == BLOOM_TOO_LARGE || fault == BLOOM_NOT_STORABLE || fault == BLOOM_TOO_MANY_HASHES)
         return rdb_bad(cursor, ERR_TOO_LARGE, "a Bloom filter that is too large");
     return rdb_bad(cursor, ERR_MALFORMED, "a malformed Bloom filter");
 }
@@ -40,20 +40,22 @@ static enum rdb_token take_small(struct rdb_cursor *cursor, uint32_t max, uint32
     return token == RDB_OK && number > max ? refuse(cursor, BLOOM_MALFORMED) : token;
 }
 
-static struct bloom_limits limits_of(const struct rdb_decoder *decoder)
+static struct bloom_limits limits_of(const struct rdb_decoder *decoder, enum bloom_kind kind)
 {
-    return decoder->is_limited ? bloom_client_limits(&decoder->rules->bloom) : BLOOM_LIMITS_WIDEST;
+    return decoder->is_limited ? bloom_client_limits(&decoder->rules->bloom, kind)
+                               : BLOOM_LIMITS_WIDEST;
 }
 
 /* A compressed string may unpack to 88 times its size, so the limit is checked before that. */
 static enum rdb_token take_bits(struct rdb_decoder *decoder, struct rdb_cursor *cursor,
-                                struct bytes *bits)
+                                enum bloom_kind kind, struct bytes *bits)
 {
     struct rdb_string_head head;
     enum rdb_token token = rdb_take_tag(cursor, RDB_ITEM_STRING);
     if (token != RDB_OK) return token;
     struct rdb_cursor ahead = *cursor;
-    if (rdb_take_string_head(&ahead, &head) == RDB_OK && head.size > limits_of(decoder).size_max)
+    if (rdb_take_string_head(&ahead, &head) == RDB_OK &&
+        head.size > limits_of(decoder, kind).size_max)
         return refuse(cursor, BLOOM_TOO_LARGE);
     return rdb_take_string(cursor, &decoder->room, bits);
 }
@@ -112,14 +114,14 @@ static enum rdb_token take_redis_filter(struct rdb_decoder *decoder, struct rdb_
     if (token == RDB_OK) token = rdb_take_double(cursor, &filter.bits_per_item);
     if (token == RDB_OK) token = rdb_take_unsigned(cursor, &filter.bit_count);
     if (token == RDB_OK) token = take_small(cursor, UINT8_MAX, &log2);
-    if (token == RDB_OK) token = take_bits(decoder, cursor, &bits);
+    if (token == RDB_OK) token = take_bits(decoder, cursor, BLOOM_REDIS, &bits);
     if (token == RDB_OK) token = rdb_take_unsigned(cursor, &filter.count);
     if (token != RDB_OK) return token;
     filter.size = bits.size;
     filter.modulus_log2 = (uint8_t)log2;
     struct bloom *bloom = decoder->value.object;
     struct bloom_stored head = kept_head(decoder);
-    struct bloom_limits limits = limits_of(decoder);
+    struct bloom_limits limits = limits_of(decoder, BLOOM_REDIS);
     enum bloom_fault fault = bloom_append_redis(&bloom, &head.shape, &filter, bits.data, &limits);
     return end_filter(decoder, cursor, bloom, fault);
 }
@@ -171,11 +173,11 @@ static enum rdb_token step_valkey(struct rdb_decoder *decoder, struct rdb_cursor
     enum rdb_token token = rdb_take_unsigned(cursor, &filter.capacity);
     filter.count = filter.capacity;
     if (token == RDB_OK && decoder->left == 1) token = rdb_take_unsigned(cursor, &filter.count);
-    if (token == RDB_OK) token = take_bits(decoder, cursor, &bitmap);
+    if (token == RDB_OK) token = take_bits(decoder, cursor, BLOOM_VALKEY, &bitmap);
     if (token != RDB_OK) return token;
     struct bloom *bloom = decoder->value.object;
     struct bloom_stored head = kept_head(decoder);
-    struct bloom_limits limits = limits_of(decoder);
+    struct bloom_limits limits = limits_of(decoder, BLOOM_VALKEY);
     enum bloom_fault fault = bloom_append_valkey(&bloom, &head, filter, bitmap, &limits);
     return end_filter(decoder, cursor, bloom, fault);
 }

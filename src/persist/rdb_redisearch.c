@@ -4,7 +4,7 @@
  * to its end, and after one that cannot be read, no further index can be found. */
 #include "persist/rdb_search.h"
 
-#include "base/index_draft.h"
+#include "index_format/draft.h"
 
 #include <inttypes.h>
 

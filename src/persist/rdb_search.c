@@ -8,9 +8,9 @@
  *     supplement: a header, string..., an empty string */
 #include "persist/rdb_search.h"
 
-#include "base/index_draft.h"
 #include "base/protobuf.h"
-#include "base/valkey_schema.h"
+#include "index_format/draft.h"
+#include "index_format/valkey_schema.h"
 
 #define VALKEY_ENCODING 1
 /* The most that is kept of RediSearch's records, or of a section. A usual index takes 500 bytes,

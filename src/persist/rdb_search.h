@@ -25,7 +25,7 @@ struct rdb_search {
     struct buffer items;       /* of RediSearch, as the file has them */
     uint64_t items_size;       /* of all such items, packed and unpacked */
     struct buffer room;
-    struct buffer found; /* a list of records (base/index_record.h), which the caller empties */
+    struct buffer found; /* a list of records (index_format/record.h), which the caller empties */
 };
 
 /* Begins the auxiliary record of the module with this id. False: it has no definitions. */

@@ -105,6 +105,19 @@ const struct rdb_codec *rdb_codec_at(int version, uint8_t number)
     return row_at(valkey_codecs, COUNT_OF(valkey_codecs), number);
 }
 
+const char *rdb_later_feature(int version, uint8_t number)
+{
+    if (!snapshot_version_is_redis(version) || !snapshot_version_is_later(version)) return NULL;
+    switch (number) {
+    case 33: return "compressed bitmaps";
+    case 34:
+    case 35: return "sets with expiring members (SEXPIRE)";
+    case 36: return "rate limiters";
+    case 241: return "keys that are never evicted (BLESS)";
+    default: return NULL;
+    }
+}
+
 bool rdb_is_key_metadata(int version, uint8_t opcode)
 {
     return opcode == RDB_KEY_METADATA && snapshot_version_is_redis(version);

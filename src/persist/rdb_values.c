@@ -8,6 +8,7 @@
 #include "persist/rdb_set.h"
 #include "persist/rdb_zset.h"
 #include "types/hash.h"
+#include "types/string_reader.h"
 
 enum rdb_token rdb_string_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
 {
@@ -100,8 +101,24 @@ static uint8_t string_number(const struct entry *entry, const struct value_reade
     return RDB_TYPE_STRING;
 }
 
+/* If the string is to be compressed, the snapshot's writer does that (long_string.h). */
+static bool string_put_piece(struct rdb_writer *writer, struct rdb_walk *walk)
+{
+    struct value_reader *reader = walk->reader;
+    ensure(writer->chunks != NULL);
+    if (!walk->is_begun && writer->is_compressed)
+        chunks_append_marked(writer->chunks, CHUNK_STRING_SIZE,
+                             bytes_of(&reader->count, sizeof(reader->count)));
+    else if (!walk->is_begun)
+        rdb_put_length(writer, reader->count);
+    chunks_append_marked(writer->chunks, writer->is_compressed ? CHUNK_STRING_PIECE : CHUNK_BYTES,
+                         string_reader_next(reader));
+    return reader->left == 0;
+}
+
 static bool string_put(struct rdb_writer *writer, const struct entry *entry, struct rdb_walk *walk)
 {
+    if (walk != NULL && walk->reader != NULL) return string_put_piece(writer, walk);
     struct scratch scratch;
     rdb_put_shared(writer, entry_string(entry, &scratch), entry_string_shared(entry));
     return true;

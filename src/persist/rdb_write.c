@@ -114,13 +114,21 @@ static bool put_as_integer(struct rdb_writer *writer, struct bytes text)
     return true;
 }
 
+void rdb_put_packed(struct rdb_writer *writer, struct bytes packed, size_t size)
+{
+    rdb_put_byte(writer, 0xc3);
+    rdb_put_length(writer, packed.size);
+    rdb_put_length(writer, size);
+    rdb_put_bytes(writer, packed);
+}
+
 /* "c3", packed size, size, packed bytes; only when that is four bytes shorter at least. */
 static bool put_compressed(struct rdb_writer *writer, struct bytes text)
 {
     if (!writer->is_compressed || text.size < COMPRESS_SIZE_MIN || text.size > UINT32_MAX)
         return false;
     if (writer->chunks != NULL) {
-        chunks_append_string(writer->chunks, text);
+        chunks_append_marked(writer->chunks, CHUNK_STRING, text);
         return true;
     }
     bool is_short = text.size <= FUTILE_SIZE_MAX;
@@ -131,10 +139,7 @@ static bool put_compressed(struct rdb_writer *writer, struct bytes text)
     size_t size = lzf_pack(text, packed, text.size - 4);
     if (size > 0) {
         if (is_short) writer->futile = 0;
-        rdb_put_byte(writer, 0xc3);
-        rdb_put_length(writer, size);
-        rdb_put_length(writer, text.size);
-        rdb_put_bytes(writer, bytes_of(packed, size));
+        rdb_put_packed(writer, bytes_of(packed, size), text.size);
     }
     buffer_trim(&writer->packed, BLOCK_SIZE);
     return size > 0;

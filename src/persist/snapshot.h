@@ -87,7 +87,7 @@ struct snapshot_options {
     struct bytes imports;          /* of struct snapshot_import */
     struct bytes slot_states;      /* cluster-slot-states; empty: not written */
     struct bytes standby;          /* eir-standby (repl/pair_heartbeat.h); likewise */
-    struct bytes indexes;          /* a list of records (base/index_record.h) */
+    struct bytes indexes;          /* a list of records (index_format/record.h) */
     const struct bytes *libraries; /* function libraries, raw text with their "#!" line */
     size_t library_count;
     /* Called about every 256 KiB, or after every few keys; NULL: nobody looks. */
@@ -130,7 +130,7 @@ enum snapshot_sight {
     SNAPSHOT_SEES_FIELD,    /* an auxiliary one: name, value */
     SNAPSHOT_SEES_DATABASE, /* number, is_pinned; keys that follow are in it */
     SNAPSHOT_SEES_MODULE,   /* auxiliary data of one: name */
-    SNAPSHOT_SEES_INDEX,    /* of Eir or a search module: value, a record (base/index_record.h) */
+    SNAPSHOT_SEES_INDEX,    /* of Eir or a search module: value, a record (index_format/record.h) */
     SNAPSHOT_SEES_LIBRARY,  /* of functions: value */
     SNAPSHOT_SEES_KEY,      /* name; its value follows */
     SNAPSHOT_SEES_RECORD,   /* record */

@@ -9,8 +9,8 @@
  * The bytes of one value must be contiguous. So keys that arrive between the pieces of a large
  * value are deferred until it is complete. */
 #include "base/ensure.h"
-#include "base/index_record.h"
 #include "base/number.h"
+#include "index_format/record.h"
 #include "keyspace/pinned.h"
 #include "persist/entry_commands.h"
 #include "persist/internal.h"

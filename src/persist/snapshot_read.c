@@ -7,9 +7,9 @@
 #include "base/compress.h"
 #include "base/digest.h"
 #include "base/ensure.h"
-#include "base/index_record.h"
 #include "base/memory.h"
 #include "base/number.h"
+#include "index_format/record.h"
 #include "persist/checksum_search.h"
 #include "persist/internal.h"
 #include "persist/other_formats.h"
@@ -603,19 +603,30 @@ static enum rdb_token step_unsupported(struct snapshot_reader *reader, struct rd
     return RDB_OK;
 }
 
+static enum rdb_token refuse_unknown_type(struct snapshot_reader *reader, struct rdb_cursor *cursor,
+                                          uint8_t number)
+{
+    int version = reader->result.version;
+    const char *feature = rdb_later_feature(version, number);
+    if (feature != NULL)
+        return reader_refuse(reader, cursor, ERR_UNSUPPORTED,
+                             "Eir cannot read Redis 8.12's %s, type or opcode %d, and no option "
+                             "skips them. Remove or convert them at the source",
+                             feature, number);
+    return reader_refuse(reader, cursor, ERR_UNSUPPORTED,
+                         "value type or opcode %d is unknown in version %d%s", number, version,
+                         rdb_version_is_readable(version, false)
+                             ? ""
+                             : ", and no option skips it. Upgrade Eir, or remove at the source "
+                               "what only that version can store");
+}
+
 static enum rdb_token step_key(struct snapshot_reader *reader, struct rdb_cursor *cursor,
                                uint8_t number)
 {
     struct bytes key;
     const struct rdb_codec *codec = rdb_codec_at(reader->result.version, number);
-    if (codec == NULL)
-        return reader_refuse(reader, cursor, ERR_UNSUPPORTED,
-                             "value type or opcode %d is unknown in version %d%s", number,
-                             reader->result.version,
-                             rdb_version_is_readable(reader->result.version, false)
-                                 ? ""
-                                 : ", and no option skips it. Upgrade Eir, or remove at the source "
-                                   "what only that version can store");
+    if (codec == NULL) return refuse_unknown_type(reader, cursor, number);
     reader->part = SNAPSHOT_KEY;
     enum rdb_token token = rdb_take_string(cursor, &reader->room, &key);
     if (token == RDB_OK) token = rdb_take_module_codec(cursor, &codec);

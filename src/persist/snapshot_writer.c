@@ -3,6 +3,7 @@
 #include "base/blocks.h"
 #include "base/compress.h"
 #include "persist/internal.h"
+#include "persist/long_string.h"
 #include "persist/snapshot_steps.h"
 
 /* The writer yields the CPU after this many bytes, which take about 20 microseconds to compress if
@@ -12,6 +13,7 @@
 struct snapshot_writer {
     struct rdb_writer out;
     struct sink *packer; /* owned; compresses the snapshot; NULL: the bytes go out as they are */
+    struct long_string long_string;
     bool is_rdb;
     /* The writer must hurry, and neither compresses strings nor yields the CPU, because memory
      * grows while snapshot data wait to be written. */
@@ -25,9 +27,11 @@ struct snapshot_writer *snapshot_writer_create(struct sink *sink,
 {
     struct snapshot_writer *writer = memory_alloc_zero(sizeof(*writer));
     writer->is_rdb = !options->is_commands;
-    if (writer->is_rdb && options->codec != CODEC_NONE)
-        sink = writer->packer = packer_create(PACKED_SNAPSHOT, options->codec, sink);
-    rdb_writer_init(&writer->out, sink, true, writer->is_rdb && options->has_checksum);
+    bool is_packed = writer->is_rdb && options->codec != CODEC_NONE;
+    if (is_packed) writer->packer = packer_create(PACKED_SNAPSHOT, options->codec, sink);
+    rdb_writer_init(&writer->out, writer->packer != NULL ? writer->packer : sink, true,
+                    writer->is_rdb && options->has_checksum);
+    if (is_packed && writer->packer == NULL) writer->out.err = ERR_NO_MEMORY;
     return writer;
 }
 
@@ -46,6 +50,7 @@ void snapshot_writer_destroy(struct snapshot_writer *writer)
 {
     if (writer == NULL) return;
     rdb_writer_fini(&writer->out);
+    long_string_fini(&writer->long_string);
     packer_destroy(writer->packer);
     memory_free(writer);
 }
@@ -61,15 +66,25 @@ static void put_string(struct rdb_writer *out, struct bytes text)
     memory_waits_now(MEMORY_SNAPSHOTS, &reported, 0);
 }
 
+static size_t size_in(struct bytes chunk)
+{
+    size_t size;
+    ensure(chunk.size == sizeof(size));
+    memcpy(&size, chunk.data, sizeof(size));
+    return size;
+}
+
 static void put_part(void *context, enum chunk_kind part, struct bytes bytes)
 {
     struct snapshot_writer *writer = context;
     struct rdb_writer *out = &writer->out;
     if (out->err) return;
-    if (part == CHUNK_STRING)
-        put_string(out, bytes);
-    else
-        rdb_put_bytes(out, bytes);
+    switch (part) {
+    case CHUNK_BYTES: rdb_put_bytes(out, bytes); break;
+    case CHUNK_STRING: put_string(out, bytes); break;
+    case CHUNK_STRING_SIZE: long_string_begin(&writer->long_string, out, size_in(bytes)); break;
+    case CHUNK_STRING_PIECE: long_string_put(&writer->long_string, out, bytes); break;
+    }
     writer->piece_bytes += bytes.size;
     if (writer->piece_bytes >= PIECE_BYTES) snapshot_writer_yield(writer);
 }

@@ -68,8 +68,7 @@ bool follower_is_fed(const struct follower *follower)
 bool follower_is_older(const struct follower *follower)
 {
     ensure(follower->magic == FOLLOWER_MAGIC);
-    return follower->version != 0 && !(follower->capabilities & CAPABILITY_ALL_REDIS_WRITES) &&
-           !follower->is_rdb_only;
+    return follower->version != 0 && !follower_says_eir(follower) && !follower->is_rdb_only;
 }
 
 bool follower_is_blocked(const struct primary *primary, const struct follower *follower)
@@ -121,6 +120,7 @@ void follower_begin_packing(struct follower *follower)
 {
     ensure(follower->packer == NULL);
     follower->packed.write = write_packed;
+    /* Without a packer the stream stays plain, which a replica recognizes by its first bytes. */
     follower->packer = packer_create(PACKED_STREAM, CODEC_LZ4, &follower->packed);
 }
 
@@ -215,20 +215,6 @@ void primary_heard(struct primary *primary, struct follower *follower, time_ms n
     if (follower->acked_ms >= 0) follower->acked_ms = now_ms;
 }
 
-void follower_offer_libraries(struct follower *follower, bool can_load)
-{
-    ensure(follower->magic == FOLLOWER_MAGIC);
-    follower->refuses_libraries = !can_load;
-    if (follower->capabilities & CAPABILITY_NO_LIBRARIES)
-        follower_deny_partial_sync(follower, "it lacks the function libraries");
-}
-
-void follower_set_first_release(struct follower *follower, bool is_first_release)
-{
-    ensure(follower->magic == FOLLOWER_MAGIC);
-    follower->is_first_release = is_first_release;
-}
-
 void follower_deny_partial_sync(struct follower *follower, const char *why)
 {
     ensure(follower->magic == FOLLOWER_MAGIC);
@@ -266,10 +252,9 @@ void follower_look(const struct follower *follower, time_ms now_ms, struct follo
         .has_aof = follower->has_aof,
         .lag_ms = follower->acked_ms < 0 ? -1 : now_ms - follower->acked_ms,
         .node_id = follower->node_id,
-        .may_lack_json = is_copy && !(follower->capabilities & CAPABILITY_DOCUMENTS),
-        .may_lack_bloom = is_copy && !(follower->capabilities & CAPABILITY_FILTERS),
+        .may_lack_types = is_copy && !follower_says_eir(follower),
+        .release = follower->release,
         .is_eir = follower_says_eir(follower),
-        .knows_functions = follower->capabilities & CAPABILITY_FUNCTIONS,
         .standalone_databases = follower->standalone_databases,
         .is_slotless = follower->capabilities & CAPABILITY_SLOTLESS,
         .pinned = &follower->pinned,

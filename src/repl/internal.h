@@ -23,14 +23,14 @@ void repl_emit_event(struct repl_effects *effects, const struct event *event);
 
 /* ---- Eir's own words in REPLCONF, at places where other primaries ignore unknown ones ---- */
 
-#define CAPABILITY_JSON    "eir-json"     /* it can hold JSON documents */
-#define CAPABILITY_BLOOM   "eir-bloom"    /* it can hold Bloom filters of both kinds */
+#define CAPABILITY_RELEASE "eir-release:" /* and the number of base/release.h, in decimal */
 #define CAPABILITY_PROCESS "eir-process:" /* and the replica's incarnation, in decimal */
-#define CAPABILITY_REDIS   "eir-redis"    /* it can run the writes that Redis 8.8 replicates */
-#define CAPABILITY_REDIS_8_10 "eir-redis-8.10" /* and those of Redis 8.10, as Eir can from 0.6 on */
+#define CAPABILITY_REDIS     "eir-redis"     /* releases from 0.3 to 0.6 are known by it */
+#define CAPABILITY_FUNCTIONS "eir-functions" /* and 0.2 by this, in a cluster */
+/* Only for 0.6: it is known by this word, which it says in place of a number. */
+#define CAPABILITY_REDIS_8_10 "eir-redis-8.10"
 #define CAPABILITY_NO_SLOTS "eir-no-slots" /* it keeps no slots, and can read pinned databases */
 #define CAPABILITY_STANDBY "eir-standby"  /* it is a primary of the standby cluster */
-#define CAPABILITY_BACK_LENGTHS "eir-back-lengths" /* it reads both forms: types/listpack.h */
 #define ACK_FSYNC          "EIR-FSYNC"    /* the last pair of an ACK: only its FACK is safe */
 
 /* ---- the feeding half ---- */
@@ -48,17 +48,11 @@ enum follower_capability {
     CAPABILITY_DUAL_CHANNEL = 1 << 2, /* noted, never used: see primary.h */
     CAPABILITY_SKIP_CHECKSUM = 1 << 3,
     CAPABILITY_LZ4 = 1 << 4,
-    CAPABILITY_FUNCTIONS = 1 << 5,    /* an Eir that has them; said in a cluster only */
-    CAPABILITY_NO_LIBRARIES = 1 << 6, /* it has none, and may have skipped some */
-    CAPABILITY_REDIS_WRITES = 1 << 7, /* CAPABILITY_REDIS */
-    CAPABILITY_RDB_CHANNEL = 1 << 8,  /* never used, but only Redis 8 says it */
-    CAPABILITY_SLOTLESS = 1 << 9,     /* CAPABILITY_NO_SLOTS */
-    CAPABILITY_DOCUMENTS = 1 << 10,   /* CAPABILITY_JSON */
-    CAPABILITY_HEARTBEATS = 1 << 11,  /* PAIR_HEARTBEAT_WORD */
-    CAPABILITY_IS_STANDBY = 1 << 12,  /* CAPABILITY_STANDBY */
-    CAPABILITY_BOTH_FORMS = 1 << 13,  /* CAPABILITY_BACK_LENGTHS */
-    CAPABILITY_ALL_REDIS_WRITES = 1 << 14, /* CAPABILITY_REDIS_8_10 */
-    CAPABILITY_FILTERS = 1 << 15,     /* CAPABILITY_BLOOM */
+    CAPABILITY_IS_EIR = 1 << 5,       /* it has said a word that only Eir says */
+    CAPABILITY_RDB_CHANNEL = 1 << 6,  /* never used, but only Redis 8 says it */
+    CAPABILITY_SLOTLESS = 1 << 7,     /* CAPABILITY_NO_SLOTS */
+    CAPABILITY_HEARTBEATS = 1 << 8,   /* PAIR_HEARTBEAT_WORD */
+    CAPABILITY_IS_STANDBY = 1 << 9,   /* CAPABILITY_STANDBY */
 };
 
 /* Followed by the number of databases: the replica has cluster-client-mode standalone. */
@@ -85,11 +79,10 @@ struct follower {
     char ip[FOLLOWER_IP_MAX + 1];
     uint16_t port;
     uint32_t capabilities;
+    uint32_t release; /* of Eir, as in base/release.h; 0: not told */
     uint32_t standalone_databases; /* see CAPABILITY_STANDALONE; 0: not said */
     struct database_set pinned;    /* REPLCONF eir-pinned */
     struct database_set disputed;  /* see follower_set_disputed */
-    bool refuses_libraries; /* see follower_offer_libraries */
-    bool is_first_release;  /* see follower_set_first_release */
     bool needs_field_expiry; /* see follower_offer_field_expiry */
     uint32_t version; /* 9.1.2 is 0x090102; 0: not told */
     const char *no_partial_sync; /* static; see follower_deny_partial_sync */
@@ -130,7 +123,7 @@ static inline bool follower_is_standby(const struct follower *follower)
 
 static inline bool follower_says_eir(const struct follower *follower)
 {
-    return follower->capabilities & (CAPABILITY_FUNCTIONS | CAPABILITY_REDIS_WRITES);
+    return follower->capabilities & CAPABILITY_IS_EIR;
 }
 
 static inline struct event_node event_follower(const struct follower *follower)

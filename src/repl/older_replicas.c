@@ -1,4 +1,4 @@
-/* Replicas that cannot run every write of Redis: Valkey, and earlier releases of Eir.
+/* Replicas that cannot run every write of Redis: those that run Valkey.
  *
  * A replica of Redis passes its primary's bytes on unchanged. An older replica skips the commands
  * that it does not know, and its offset still advances. So in a history that Redis has written, its
@@ -33,7 +33,7 @@ bool older_replica_must_wait(const struct primary *primary, const struct followe
            now_ms < primary->older_pause.due_ms;
 }
 
-/* Delays the next full sync of replicas that run Valkey or an older Eir, for longer each time. Each
+/* Delays the next full sync of replicas that run Valkey, for longer each time. Each
  * write from Redis that they cannot run costs a full sync, and Redis may send the next such write
  * at once. */
 static void begin_pause(struct primary *primary, time_ms now_ms)

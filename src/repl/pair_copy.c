@@ -37,8 +37,6 @@ static enum copy_verdict judge_fork(const struct standby_copy *facts)
     /* A replica that takes over records a loss if it knows of any byte that it lacks. So there a
      * record does not show that more than the last moments are missing. */
     if (active->origin == DATA_FROM_STREAM) return COPY_LAST_MOMENTS;
-    /* Release 0.5 may be such a replica. The gap decides, if it is known. */
-    if (active->origin == DATA_UNTOLD && facts->settled_offset != 0) return COPY_LAST_MOMENTS;
     return has_new_loss(&facts->own->heartbeat, &active->heartbeat) ? COPY_LOSS_RECORDED
                                                                     : COPY_LAST_MOMENTS;
 }

@@ -15,9 +15,8 @@
 
 /* Where an active primary got its data. The numbers are sent to the other site. */
 enum data_origin {
-    DATA_UNTOLD, /* it is of release 0.5 */
     /* It had them in memory as a replica, or a standby has streamed from it since its start. */
-    DATA_FROM_STREAM,
+    DATA_FROM_STREAM = 1,
     DATA_FROM_WHOLE_AOF, /* from an AOF that has every write that its last process acknowledged */
     DATA_FROM_FILES,     /* from other files, or it has started with nothing */
     DATA_ORIGIN_COUNT
@@ -27,10 +26,9 @@ enum data_origin {
 struct active_data {
     char id[REPL_ID_SIZE], former_id[REPL_ID_SIZE]; /* as in struct lineage */
     int64_t former_end;
-    time_ms id_wall_ms; /* when the present id began; 0 from release 0.5 */
+    time_ms id_wall_ms; /* when the present id began */
     enum data_origin origin;
     int64_t loaded_offset; /* the offset of the files with which its process started, or 0 */
-    /* Release 0.5 sends its heartbeat only with the snapshot. Until then only `slots` is set. */
     struct pair_heartbeat heartbeat;
 };
 

@@ -17,7 +17,7 @@
  * record is a part of the stream, so that a standby also meets it when it catches up later. */
 #define STREAM_SLOTS_PREFIX "eir-slots:"
 #define PAIR_SLOTS_MOVING   0 /* the digest of the slots while one is open or being imported */
-#define PAIR_LOSS_UNDATED   1 /* release 0.5 sends this in place of the time of a loss */
+#define PAIR_LOSS_UNDATED   1 /* stands for the time of a loss whose record has none */
 
 /* All zero: the data are no copy of an active cluster's. */
 struct pair_heartbeat {
@@ -28,7 +28,7 @@ struct pair_heartbeat {
     uint64_t yield;      /* the generation in which the shard takes no more writes; 0: none */
     time_ms wall_ms;     /* when the data were current, by the active primary's clock; 0: never */
     uint64_t eviction;   /* a digest of the options by which that primary evicts; 0: it does not */
-    uint64_t generation; /* the generation of the pair; 0: the sender is of release 0.5 */
+    uint64_t generation; /* the generation of the pair; 0 in the files of release 0.5 */
     bool is_kept;        /* the standby has stopped to keep these data (repl/pair_copy.h) */
 };
 

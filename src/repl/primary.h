@@ -168,10 +168,9 @@ struct follower_view {
     time_ms lag_ms;      /* since the last ACK; -1 before the first */
     size_t pending;      /* bytes held for it beyond its output */
     const char *node_id; /* 40 characters, terminated; empty when not told */
-    bool may_lack_json;   /* it follows the stream, and has not said that it holds documents */
-    bool may_lack_bloom;  /* the same for Bloom filters */
-    bool is_eir;          /* as far as its handshake shows; that of release 0.1 does not */
-    bool knows_functions; /* it said so; Valkey knows them without a word */
+    bool may_lack_types; /* it follows the stream, and may lack JSON, Bloom filters or search */
+    bool is_eir;         /* as far as its handshake shows */
+    uint32_t release;    /* of Eir, as in base/release.h; 0: not told */
     uint32_t standalone_databases; /* in standalone client mode it has so many; else 0 */
     bool is_slotless;              /* it said that it keeps no slots, and reads pinned databases */
     const struct database_set *pinned;   /* borrowed; as it said, so empty for Valkey */
@@ -179,11 +178,6 @@ struct follower_view {
 };
 void follower_look(const struct follower *follower, time_ms now_ms, struct follower_view *view);
 bool follower_is_replica(const struct follower *follower); /* WAITING and above */
-/* Before PSYNC, if the data hold libraries. Who cannot load them gets snapshots without; who can,
- * and says that it has none, gets a full sync. */
-void follower_offer_libraries(struct follower *follower, bool can_load);
-/* Before PSYNC: whether the bus shows that it runs Eir 0.1, whose handshake is Valkey 9.1's. */
-void follower_set_first_release(struct follower *follower, bool is_first_release);
 /* Before PSYNC: it gets a full sync, for this reason, which is static. */
 void follower_deny_partial_sync(struct follower *follower, const char *why);
 /* Before PSYNC: whether the data hold hash fields that expire, which RDB version 11 cannot. */
@@ -202,9 +196,6 @@ struct standby_links {
     time_ms wall_ms; /* the time in the last heartbeat that a standby acknowledged; 0: none */
 };
 struct standby_links primary_standby_links(const struct primary *primary);
-void primary_each_standby(const struct primary *primary, time_ms now_ms,
-                          void (*visit)(void *context, const struct follower_view *view),
-                          void *context);
 /* Closes the links of standbys, and forgets what they have acknowledged. */
 void primary_drop_standby(struct primary *primary, struct repl_effects *effects);
 /* Sends a heartbeat to the standbys that have been handed the whole stream, and if asked, to such

@@ -94,6 +94,18 @@ static bool conf_ip(struct replconf *conf)
     return true;
 }
 
+static void note_release(struct follower *follower, struct bytes word)
+{
+    uint64_t release;
+    if (bytes_is_word(word, CAPABILITY_REDIS_8_10))
+        release = 6;
+    else if (!bytes_starts_with(word, BYTES(CAPABILITY_RELEASE)) ||
+             !number_parse_unsigned(bytes_from(word, strlen(CAPABILITY_RELEASE)), &release))
+        return;
+    follower->capabilities |= CAPABILITY_IS_EIR;
+    follower->release = MAX(follower->release, (uint32_t)MIN(release, UINT32_MAX));
+}
+
 static bool conf_capability(struct replconf *conf)
 {
     static const struct {
@@ -105,21 +117,17 @@ static bool conf_capability(struct replconf *conf)
         { "dual-channel", CAPABILITY_DUAL_CHANNEL },
         { "skip-rdb-checksum", CAPABILITY_SKIP_CHECKSUM },
         { "lz4", CAPABILITY_LZ4 },
-        { "eir-functions", CAPABILITY_FUNCTIONS },
-        { "eir-no-libraries", CAPABILITY_NO_LIBRARIES },
-        { CAPABILITY_JSON, CAPABILITY_DOCUMENTS },
-        { CAPABILITY_BLOOM, CAPABILITY_FILTERS },
-        { CAPABILITY_REDIS, CAPABILITY_REDIS_WRITES },
-        { CAPABILITY_REDIS_8_10, CAPABILITY_ALL_REDIS_WRITES },
+        { CAPABILITY_FUNCTIONS, CAPABILITY_IS_EIR },
+        { CAPABILITY_REDIS, CAPABILITY_IS_EIR },
         { CAPABILITY_NO_SLOTS, CAPABILITY_SLOTLESS },
         { PAIR_HEARTBEAT_WORD, CAPABILITY_HEARTBEATS },
         { CAPABILITY_STANDBY, CAPABILITY_IS_STANDBY },
-        { CAPABILITY_BACK_LENGTHS, CAPABILITY_BOTH_FORMS },
         { "rdb-channel-repl", CAPABILITY_RDB_CHANNEL },
     };
     for (size_t i = 0; i < COUNT_OF(known); i++) {
         if (bytes_is_word(conf->value, known[i].name)) conf->follower->capabilities |= known[i].bit;
     }
+    note_release(conf->follower, conf->value);
     uint64_t count;
     if (bytes_starts_with(conf->value, BYTES(CAPABILITY_STANDALONE)) &&
         number_parse_unsigned(bytes_from(conf->value, strlen(CAPABILITY_STANDALONE)), &count))

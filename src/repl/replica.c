@@ -284,7 +284,7 @@ static void say_who_we_are(struct replica *replica, struct repl_effects *effects
     say_replconf(replica, STEP_PORT, "listening-port", port, effects);
     if (options->announced_ip[0] != '\0')
         say_replconf(replica, STEP_IP, "ip-address", options->announced_ip, effects);
-    replica_write_capabilities(options, replica->doubts_libraries, replica->output);
+    replica_write_capabilities(options, replica->output);
     replica->awaited |= 1u << STEP_CAPABILITIES;
     say_replconf(replica, STEP_VERSION, "version", VALKEY_VERSION, effects);
     if (options->node_id[0] != '\0')
@@ -433,7 +433,7 @@ static void go_online(struct replica *replica, int db, time_ms now_ms, struct re
     replica->error[0] = '\0';
     replica->reload = (struct resync){ 0 };
     replica->attempt_log.quiet_until_ms = 0;
-    replica->asks_in_full = replica->has_diverged = replica->doubts_libraries = false;
+    replica->asks_in_full = replica->has_diverged = false;
     replica->link_down_ms = 0;
     replica->connected_ms = now_ms;
     restart_timeout(replica, now_ms);
@@ -886,11 +886,6 @@ void replica_hand_over(struct replica *replica, const char *host, uint16_t port,
     ensure(replica->state == REPLICA_IDLE);
     replica_follow(replica, host, port, true, now_ms, effects);
     replica->hand_over = HAND_OVER_PLANNED;
-}
-
-void replica_doubt_libraries(struct replica *replica, bool doubts)
-{
-    replica->doubts_libraries = doubts;
 }
 
 void replica_set_diverged(struct replica *replica, bool has_diverged)

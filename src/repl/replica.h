@@ -81,9 +81,6 @@ void replica_leave_primary(struct replica *replica, time_ms now_ms, struct repl_
  * it is asked again, because it may lead already. */
 void replica_hand_over(struct replica *replica, const char *host, uint16_t port, time_ms now_ms,
                        struct repl_effects *effects);
-/* The data came from a file without function libraries, whose writer may have skipped them: that is
- * said in handshakes until one succeeds. */
-void replica_doubt_libraries(struct replica *replica, bool doubts);
 /* The data hold writes that the stream does not: whoever is followed next is asked for a full sync,
  * and until then they count as never synced. */
 void replica_set_diverged(struct replica *replica, bool has_diverged);

@@ -24,9 +24,8 @@ struct replica {
     enum replica_state state;
     char *host; /* owned; NULL when idle */
     uint16_t port;
-    bool asks_in_full; /* no history worth continuing */
-    bool has_diverged; /* the data are not what id and offset say */
-    bool doubts_libraries;
+    bool asks_in_full;       /* no history worth continuing */
+    bool has_diverged;       /* the data are not what id and offset say */
     bool is_version_refused; /* in the last handshake */
     bool is_draining;
     bool is_drained;

@@ -4,6 +4,7 @@
 
 #include "base/ensure.h"
 #include "base/number.h"
+#include "base/release.h"
 #include "repl/internal.h"
 #include "resp/reply.h"
 
@@ -25,27 +26,29 @@ const char *replica_state_text(enum replica_state state)
     return texts[state];
 }
 
-void replica_write_capabilities(const struct replica_options *options, bool doubts_libraries,
-                                struct output *output)
+void replica_write_capabilities(const struct replica_options *options, struct output *output)
 {
     char standalone[sizeof(CAPABILITY_STANDALONE) + NUMBER_TEXT_MAX];
     (void)snprintf(standalone, sizeof(standalone), CAPABILITY_STANDALONE "%d",
                    options->database_count);
     char process[sizeof(CAPABILITY_PROCESS) + NUMBER_TEXT_MAX];
     (void)snprintf(process, sizeof(process), CAPABILITY_PROCESS "%" PRIu64, options->incarnation);
+    char release[sizeof(CAPABILITY_RELEASE) + NUMBER_TEXT_MAX];
+    (void)snprintf(release, sizeof(release), CAPABILITY_RELEASE "%d", RELEASE);
+    /* Only for 0.6: it asks for each of the six words that follow `release`. */
     const char *names[] = { "eof",
                             "psync2",
+                            release,
                             CAPABILITY_REDIS,
                             CAPABILITY_REDIS_8_10,
-                            CAPABILITY_JSON,
-                            CAPABILITY_BLOOM,
-                            CAPABILITY_BACK_LENGTHS,
+                            "eir-json",
+                            "eir-bloom",
+                            "eir-back-lengths",
+                            options->node_id[0] != '\0' ? CAPABILITY_FUNCTIONS : NULL,
                             options->hides_cluster ? standalone : NULL,
                             options->incarnation != 0 ? process : NULL,
                             options->is_link_safe ? "skip-rdb-checksum" : NULL,
                             options->wants_packed ? "lz4" : NULL,
-                            options->node_id[0] != '\0' ? "eir-functions" : NULL,
-                            doubts_libraries ? "eir-no-libraries" : NULL,
                             options->takes_heartbeats ? PAIR_HEARTBEAT_WORD : NULL,
                             options->is_standby ? CAPABILITY_STANDBY : NULL,
                             options->is_slotless ? CAPABILITY_NO_SLOTS : NULL };

@@ -5,8 +5,7 @@
 #include "repl/replica.h"
 
 /* Each of these functions appends one REPLCONF request. */
-void replica_write_capabilities(const struct replica_options *options, bool doubts_libraries,
-                                struct output *output);
+void replica_write_capabilities(const struct replica_options *options, struct output *output);
 void replica_write_pinned(const struct replica_options *options, struct output *output);
 
 #endif

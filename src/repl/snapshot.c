@@ -20,7 +20,7 @@ static bool follower_waits(const struct follower *follower)
 
 static bool takes_functions(const struct follower *follower)
 {
-    return follower->is_filtered ? follower->wants_functions : !follower->refuses_libraries;
+    return !follower->is_filtered || follower->wants_functions;
 }
 
 /* The first that waits and how many do; NULL when nobody does. */
@@ -67,12 +67,10 @@ static bool is_redis(const struct primary *primary, const struct follower *follo
 }
 
 /* Whether the receiver is known to read only the older form of a back length (types/listpack.h).
- * All releases of Eir tell the version of Valkey 9.1. A replica that tells no version is Valkey 7
+ * Eir reads both, and tells the version of Valkey 9.1. A replica that tells no version is Valkey 7
  * or Redis. Redis 8.6 and 8.8 have the same handshake, so every Redis 8 gets the form of 8.8. */
 static bool needs_older_back_lengths(const struct follower *follower)
 {
-    if (follower->capabilities & CAPABILITY_BOTH_FORMS) return false;
-    if (follower_says_eir(follower) || follower->is_first_release) return true;
     if (follower->version != 0) return follower->version < VERSION_9_1_0;
     bool is_replica = follower->capabilities & CAPABILITY_PSYNC2 && !follower->is_rdb_only;
     return is_replica && !(follower->capabilities & CAPABILITY_RDB_CHANNEL);
@@ -82,7 +80,7 @@ static struct repl_snapshot snapshot_for(const struct primary *primary,
                                          const struct follower *follower)
 {
     /* A file always holds everything, so a part of it goes out as it is made. */
-    bool is_part = follower->is_filtered || follower->refuses_libraries;
+    bool is_part = follower->is_filtered;
     /* And a file is in Valkey's format, which Redis cannot read. */
     bool avoids_file = is_part || is_redis(primary, follower);
     bool is_streamed =

@@ -15,19 +15,6 @@ struct standby_links primary_standby_links(const struct primary *primary)
     return links;
 }
 
-void primary_each_standby(const struct primary *primary, time_ms now_ms,
-                          void (*visit)(void *context, const struct follower_view *view),
-                          void *context)
-{
-    LIST_EACH(&primary->followers, const struct follower, follower, in_followers)
-    {
-        if (!follower_is_standby(follower)) continue;
-        struct follower_view view;
-        follower_look(follower, now_ms, &view);
-        visit(context, &view);
-    }
-}
-
 void primary_drop_standby(struct primary *primary, struct repl_effects *effects)
 {
     primary->standby_wall_ms = 0;

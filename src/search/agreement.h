@@ -12,11 +12,11 @@
 #ifndef EIR_SEARCH_AGREEMENT_H
 #define EIR_SEARCH_AGREEMENT_H
 
-#include "base/index_record.h"
+#include "index_format/record.h"
 
 struct shard_indexes {
     struct bytes list; /* its records; malformed ones are passed over */
-    int64_t time;      /* of its last change (base/index_time.h) */
+    int64_t time;      /* of its last change (index_format/time.h) */
     bool is_settled;   /* never for this node */
     bool is_myself;
 };

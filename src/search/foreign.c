@@ -9,7 +9,7 @@
 #include "base/memory.h"
 #include "base/number.h"
 #include "base/protobuf.h"
-#include "base/valkey_schema.h"
+#include "index_format/valkey_schema.h"
 #include "search/schema.h"
 #include "search/stored.h"
 

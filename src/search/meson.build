@@ -77,6 +77,6 @@ search_lib = static_library('eir_search',
     'words.c',
   ),
   include_directories: src_inc,
-  dependencies: [stemmer_dep, utf8proc_dep, keyspace_dep, types_dep, base_dep])
+  dependencies: [stemmer_dep, utf8proc_dep, keyspace_dep, types_dep, index_format_dep, base_dep])
 search_dep = declare_dependency(link_with: search_lib, include_directories: src_inc,
-  dependencies: [keyspace_dep, types_dep, base_dep])
+  dependencies: [keyspace_dep, types_dep, index_format_dep, base_dep])

@@ -47,7 +47,7 @@ struct query_part {
     uint64_t total, row_count;
     struct bytes rows, bodies; /* set by part_read; `bodies` also has an aggregation's items */
     /* PART_INFO; the record also in PART_AGGREGATION */
-    struct bytes record; /* base/index_record.h */
+    struct bytes record; /* index_format/record.h */
     struct catalog_stats stats;
     struct bytes statistics; /* PART_STATISTICS: a struct search_statistics */
 };

@@ -61,7 +61,7 @@ static void tell_memory(struct search_run *run)
 static void count_request(struct search_run *run)
 {
     struct search_catalog *catalog = run->entry->catalog;
-    run->request_bytes = run->request->size;
+    run->request_bytes = run->request->arena.bytes;
     catalog->request_bytes += run->request_bytes;
     tell_memory(run);
     if (run->request_bytes > SEARCH_SMALL_SIZE_MAX &&

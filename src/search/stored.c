@@ -7,8 +7,8 @@
 
 #include "base/digest.h"
 #include "base/ensure.h"
-#include "base/index_share.h"
 #include "base/memory.h"
+#include "keyspace/hidden.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -46,25 +46,35 @@ void stored_write_all(const struct search_catalog *catalog, struct buffer *list)
     buffer_fini(&text);
 }
 
+struct index_share stored_share(const struct catalog_entry *entry, const struct keyspace *keyspace)
+{
+    struct catalog_stats stats;
+    catalog_stats_read(entry, &stats);
+    struct buffer text = { 0 };
+    stored_write(entry, INDEX_LOAD, &text);
+    struct index_share share = { .name = catalog_definition(entry)->name,
+                                 .db = catalog_db(entry),
+                                 .is_pinned = keyspace_is_pinned(keyspace, catalog_db(entry)),
+                                 .digest = crc64(0, buffer_bytes(&text)) >> 1,
+                                 .document_count = stats.index.document_count,
+                                 .bytes = stats.index.bytes,
+                                 .failure_count = stats.failure_count };
+    buffer_fini(&text);
+    if (stats.is_backfilling) share.state = stats.is_paused ? INDEX_PAUSED : INDEX_BUILDING;
+    const uint8_t *hidden = keyspace_hidden_slots(keyspace);
+    if (hidden != NULL) share.document_count -= catalog_count_in_slots(entry, hidden);
+    return share;
+}
+
 void stored_write_shares(const struct search_catalog *catalog, const struct keyspace *keyspace,
                          struct buffer *list)
 {
-    struct buffer text = { 0 };
-    for (size_t i = 0; i < catalog_count(catalog); i++) {
-        const struct catalog_entry *entry = catalog_at(catalog, i);
-        struct catalog_stats stats;
-        catalog_stats_read(entry, &stats);
-        buffer_clear(&text);
-        stored_write(entry, INDEX_LOAD, &text);
-        struct index_share share = { .name = catalog_definition(entry)->name,
-                                     .db = catalog_db(entry),
-                                     .is_pinned = keyspace_is_pinned(keyspace, catalog_db(entry)),
-                                     .digest = crc64(0, buffer_bytes(&text)) >> 1,
-                                     .document_count = stats.index.document_count,
-                                     .bytes = stats.index.bytes };
-        index_shares_add(list, &share);
-    }
-    buffer_fini(&text);
+    size_t count = catalog_count(catalog);
+    if (count == 0) return;
+    struct index_share *shares = memory_alloc(count * sizeof(*shares));
+    for (size_t i = 0; i < count; i++) shares[i] = stored_share(catalog_at(catalog, i), keyspace);
+    index_shares_write(shares, count, list);
+    memory_free(shares);
 }
 
 /* ---- Comparing ---- */

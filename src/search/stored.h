@@ -1,15 +1,19 @@
-/* Turns the indexes of a catalog into records (base/index_record.h), and records into indexes. */
+/* Turns the indexes of a catalog into records (index_format/record.h), and records into indexes. */
 #ifndef EIR_SEARCH_STORED_H
 #define EIR_SEARCH_STORED_H
 
-#include "base/index_record.h"
+#include "index_format/record.h"
+#include "index_format/share.h"
 #include "search/catalog.h"
 
 /* Appends the text of a record. Equal indexes have equal texts. */
 void stored_write(const struct catalog_entry *entry, enum index_verb verb, struct buffer *into);
 /* Appends a list with the record of each index. */
 void stored_write_all(const struct search_catalog *catalog, struct buffer *list);
-/* Appends a list with the share of each index (base/index_share.h). */
+/* The share borrows the index's name. Keys of slots that are being imported do not count, because
+ * their owner still counts them. */
+struct index_share stored_share(const struct catalog_entry *entry, const struct keyspace *keyspace);
+/* Appends a list with the share of each index. */
 void stored_write_shares(const struct search_catalog *catalog, const struct keyspace *keyspace,
                          struct buffer *list);
 

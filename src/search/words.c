@@ -25,7 +25,7 @@ enum byte_class {
 
 struct search_language {
     const char *name;
-    struct sb_stemmer *stemmer;   /* owned */
+    struct sb_stemmer *stemmer;   /* owned; NULL until the first stem is needed */
     struct search_language *next; /* owned; those that words_language_for_stems has made */
     uint32_t stemmed_size_min;
     uint8_t classes[256];     /* enum byte_class */
@@ -168,8 +168,6 @@ struct search_language *words_language_create(const struct language_options *opt
 {
     struct search_language *language = memory_alloc_zero(sizeof(*language));
     language->name = options->name;
-    language->stemmer = sb_stemmer_new(options->name, "UTF_8");
-    ensure(language->stemmer != NULL);
     language->stemmed_size_min = options->stemmed_size_min;
     for (unsigned byte = 0; byte < 256; byte++)
         language->classes[byte] = (uint8_t)class_of((char)byte, options->punctuation);
@@ -217,9 +215,13 @@ bool words_is_stop_word(const struct search_language *language, struct bytes wor
 struct bytes words_stem(struct search_language *language, struct bytes word)
 {
     if (word.size == 0 || word.size > STEMMED_SIZE_MAX) return word;
+    if (language->stemmer == NULL) language->stemmer = sb_stemmer_new(language->name, "UTF_8");
+    if (language->stemmer == NULL) return word;
     const sb_symbol *stem =
         sb_stemmer_stem(language->stemmer, (const sb_symbol *)word.data, (int)word.size);
-    ensure(stem != NULL); /* only when memory has run out */
+    /* An algorithm may fail on a word, as the Greek one of libstemmer 2.2 does. It fails for the
+     * query as for the document, so the word is found as it is written. */
+    if (stem == NULL) return word;
     size_t size = (size_t)sb_stemmer_length(language->stemmer);
     return size > 0 ? bytes_of(stem, size) : word;
 }

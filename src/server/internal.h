@@ -111,7 +111,7 @@ struct server {
     size_t listener_count;
     struct descriptors descriptors;
     struct buffer lingering; /* see lingering.c */
-    struct pages *pages; /* owned; NULL: no http-port */
+    struct pages *pages;     /* owned; NULL: no http-port, and no container's health check */
 
     enum host_manager manager;
     time_ms patience_asked_ms; /* of the manager */

@@ -6,6 +6,7 @@
 #include "os/append.h"
 #include "os/connect.h"
 #include "os/directory.h"
+#include "os/environment.h"
 #include "os/owner.h"
 #include "os/process.h"
 #include "os/socket.h"
@@ -363,31 +364,45 @@ void listeners_follow_node(struct server *server)
     }
 }
 
-bool listeners_open_http(struct server *server, bool is_start)
+/* Serves the pages on `port` unless it is 0, and to the health check of a container. */
+static bool open_pages(struct server *server, uint16_t port)
 {
-    const struct config *config = node_config(server->node);
+    struct socket_address ready;
+    bool is_checked = environment_ready_socket(&ready);
     pages_destroy(server->pages);
     server->pages = NULL;
-    if (config->http.port == 0) return true;
+    if (port == 0 && !is_checked) return true;
     server->pages = pages_create(server);
     if (server->pages == NULL) {
         log_warning("Failed to start the thread of http-port. Check the limits on threads, memory "
                     "and open files");
-    } else if (listeners_add_port(server, (uint16_t)config->http.port, FOR_PAGES)) {
-        descriptors_review(server);
-        pages_turn(server->pages, server->node, server->clock.now_ms);
-        http_start(pages_http(server->pages));
-        return true;
+        return false;
     }
+    if (port != 0 && !listeners_add_port(server, port, FOR_PAGES)) {
+        pages_destroy(server->pages);
+        server->pages = NULL;
+        return false;
+    }
+    /* Of several servers in one container, the first has the socket. */
+    enum err err = is_checked ? http_listen(pages_http(server->pages), &ready) : ERR_NONE;
+    if (err) log_notice("The container's health check will not ask this server: %s", err_text(err));
+    descriptors_review(server);
+    pages_turn(server->pages, server->node, server->clock.now_ms);
+    http_start(pages_http(server->pages));
+    return true;
+}
+
+bool listeners_open_http(struct server *server, bool is_start)
+{
+    const struct config *config = node_config(server->node);
+    if (open_pages(server, (uint16_t)config->http.port)) return true;
     /* The image's preset is the usual port of an exporter, which may run in the same pod. */
     bool is_optional = is_start && !config->http.names_port;
     log_warning("Failed listening on port %d (http), %s", (int)config->http.port,
                 is_optional ? "continuing without metrics and probes. Set http-port to a free "
                               "port, or to 0"
                             : "aborting.");
-    pages_destroy(server->pages);
-    server->pages = NULL;
-    return is_optional;
+    return is_optional && open_pages(server, 0);
 }
 
 void listeners_close(struct server *server)

@@ -2,6 +2,7 @@
 #include "server/manager.h"
 
 #include "os/daemon.h"
+#include "os/environment.h"
 #include <stdio.h>
 
 static enum host_manager manager_outside(const struct config *config)
@@ -20,7 +21,8 @@ static enum host_manager manager_outside(const struct config *config)
 enum host_manager manager_of(const struct config *config)
 {
     enum host_manager outside = manager_outside(config);
-    return outside == HOST_NOBODY && config->daemonize ? HOST_PARENT : outside;
+    bool may_leave = outside == HOST_NOBODY && !environment_needs_foreground();
+    return may_leave && config->daemonize ? HOST_PARENT : outside;
 }
 
 const char *manager_name(enum host_manager manager)

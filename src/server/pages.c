@@ -14,6 +14,8 @@
 #include "admin/status/access.h"
 #include "admin/status/files.h"
 #include "admin/status/status.h"
+#include "admin/visitor.h"
+#include "base/digest.h"
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/worker.h"
@@ -28,7 +30,22 @@
  * viewers. The page polls once a second, and always gets a new one. */
 #define STATUS_REUSE_MS 750
 
-enum source { SOURCE_METRICS, SOURCE_STATUS };
+enum page { PAGE_METRICS, PAGE_STATUS };
+
+/* A page for one kind of visitor, since visitors differ in the names that they may see. Requests
+ * that agree in all of that share one. The HTTP thread writes a source only while it is not being
+ * built, and the event loop reads it only while it is. */
+struct page_source {
+    enum page page;
+    bool is_local;
+    struct buffer login;
+    bool is_being_built;
+    struct buffer cached; /* the last /status.json of a source without a login */
+    time_ms cached_until_ms;
+};
+
+/* The first sources are those without a login, so that no flood of logins can hold them up. */
+#define OPEN_SOURCE_COUNT 4
 
 struct readiness {
     bool is_ready;
@@ -38,10 +55,9 @@ struct readiness {
 struct pages {
     struct http *http;  /* owned; the HTTP server */
     struct loop *loop;  /* the server's main event loop; borrowed */
-    atomic_uint wanted; /* the pages that HTTP clients wait for: a bit for each enum source */
+    atomic_uint wanted; /* the pages that HTTP clients wait for: a bit for each source */
     _Atomic enum status_audience audience;
-    struct buffer status_json; /* the cached /status.json; only the HTTP thread uses the cache */
-    time_ms status_until_ms;
+    struct page_source sources[HTTP_SOURCES_MAX];
     pthread_mutex_t mutex; /* protects `readiness`, and is held only to copy that field */
     struct readiness readiness;
     _Atomic time_ms turned_ms; /* when the main event loop last ran */
@@ -69,19 +85,58 @@ static void answer_ready(struct pages *pages, struct http_answer *answer)
     if (readiness.reason[0] != 0) buffer_printf(&answer->text, "%s\n", readiness.reason);
 }
 
-static bool ask_loop(struct pages *pages, enum source source, struct http_answer *answer)
-{
-    answer->source = source;
-    atomic_fetch_or(&pages->wanted, 1u << source);
-    loop_wake(pages->loop);
-    return false;
-}
-
-static void answer_status_json(struct pages *pages, struct http_answer *answer)
+static void answer_status_json(struct bytes text, struct http_answer *answer)
 {
     answer->type = "application/json";
     answer->fields = STATUS_FIELDS;
-    buffer_append(&answer->text, buffer_bytes(&pages->status_json));
+    buffer_append(&answer->text, text);
+}
+
+/* Whether the request counts as the operator's. `http-status no` takes that away too. */
+static bool is_local(const struct pages *pages, const struct http_request *request)
+{
+    return atomic_load(&pages->audience) != AUDIENCE_NOBODY &&
+           status_refusal(AUDIENCE_LOOPBACK, request->remote_ip, request->host,
+                          request->is_forwarded) == NULL;
+}
+
+/* Returns the number of a source for the request. If too many logins wait, it is served as one
+ * without a login. */
+static unsigned find_source(struct pages *pages, const struct http_request *request, enum page page)
+{
+    bool is_near = is_local(pages, request);
+    struct bytes login = is_near ? BYTES_EMPTY : request->login;
+    unsigned found = 2 * page + is_near;
+    for (unsigned i = OPEN_SOURCE_COUNT; login.size > 0 && i < HTTP_SOURCES_MAX; i++) {
+        const struct page_source *source = &pages->sources[i];
+        if (!source->is_being_built) found = i;
+        if (source->is_being_built && source->page == page && source->login.size == login.size &&
+            digest_equal(source->login.data, login.data, login.size))
+            return i;
+    }
+    struct page_source *source = &pages->sources[found];
+    if (source->is_being_built) return found;
+    source->page = page;
+    source->is_local = is_near;
+    if (found >= OPEN_SOURCE_COUNT) buffer_append(&source->login, login);
+    return found;
+}
+
+/* Answers from the cache, or else asks the event loop and returns false. */
+static bool answer_built(struct pages *pages, const struct http_request *request, enum page page,
+                         struct http_answer *answer)
+{
+    answer->source = find_source(pages, request, page);
+    struct page_source *source = &pages->sources[answer->source];
+    if (clock_now_ms() < source->cached_until_ms) {
+        answer_status_json(buffer_bytes(&source->cached), answer);
+        return true;
+    }
+    if (source->is_being_built) return false;
+    source->is_being_built = true;
+    atomic_fetch_or(&pages->wanted, 1u << answer->source);
+    loop_wake(pages->loop);
+    return false;
 }
 
 /* Answers an HTTP request for a file of the status page, or for /status.json if `file` is NULL. */
@@ -97,10 +152,8 @@ static bool answer_status(struct pages *pages, const struct http_request *reques
     } else if (file != NULL) {
         answer->type = file->type;
         buffer_append(&answer->text, *file->content);
-    } else if (clock_now_ms() < pages->status_until_ms) {
-        answer_status_json(pages, answer);
     } else {
-        return ask_loop(pages, SOURCE_STATUS, answer);
+        return answer_built(pages, request, PAGE_STATUS, answer);
     }
     return true;
 }
@@ -109,8 +162,11 @@ static bool answer_page(void *context, const struct http_request *request,
                         struct http_answer *answer)
 {
     struct pages *pages = context;
-    struct bytes path = request->path;
-    if (bytes_equal(path, BYTES("/metrics"))) return ask_loop(pages, SOURCE_METRICS, answer);
+    /* The socket of a container's health check is open whatever http-port and http-bind say, so it
+     * serves nothing else. */
+    struct bytes path = request->is_over_tcp ? request->path : BYTES("/ready");
+    if (bytes_equal(path, BYTES("/metrics")))
+        return answer_built(pages, request, PAGE_METRICS, answer);
     const struct status_file *file = status_file_find(path);
     if (file != NULL || bytes_equal(path, BYTES("/status.json")))
         return answer_status(pages, request, file, answer);
@@ -136,27 +192,34 @@ static void answer_metrics(struct metric_page *page, struct http_answer *answer)
 static void answer_delivered(void *context, void *what, struct http_answer *answer)
 {
     struct pages *pages = context;
-    if (answer->source == SOURCE_METRICS) {
+    struct page_source *source = &pages->sources[answer->source];
+    source->is_being_built = false;
+    buffer_fini(&source->login);
+    if (source->page == PAGE_METRICS) {
         answer_metrics(what, answer);
         return;
     }
-    buffer_clear(&pages->status_json);
-    status_print(what, &pages->status_json);
+    buffer_clear(&source->cached);
+    status_print(what, &source->cached);
     status_destroy(what);
-    pages->status_until_ms = clock_now_ms() + STATUS_REUSE_MS;
-    answer_status_json(pages, answer);
+    answer_status_json(buffer_bytes(&source->cached), answer);
+    if (answer->source < OPEN_SOURCE_COUNT)
+        source->cached_until_ms = clock_now_ms() + STATUS_REUSE_MS;
+    else
+        buffer_fini(&source->cached);
 }
 
 static void answer_overdue(void *context, struct http_answer *answer)
 {
-    if (answer->source == SOURCE_STATUS) {
+    const struct pages *pages = context;
+    if (pages->sources[answer->source].page == PAGE_STATUS) {
         answer->type = "application/json";
         answer->fields = STATUS_FIELDS;
-        status_print_blocked(silent_ms(context), &answer->text);
+        status_print_blocked(silent_ms(pages), &answer->text);
         return;
     }
     answer->status = 200; /* Prometheus ignores the body unless the HTTP status is 200 */
-    answer_metrics(metrics_while_blocked(silent_ms(context)), answer);
+    answer_metrics(metrics_while_blocked(silent_ms(pages)), answer);
 }
 
 /* ---- on the event loop's thread ---------------------------------------------------------- */
@@ -185,7 +248,10 @@ void pages_destroy(struct pages *pages)
 {
     if (pages == NULL) return;
     http_destroy(pages->http);
-    buffer_fini(&pages->status_json);
+    for (size_t i = 0; i < HTTP_SOURCES_MAX; i++) {
+        buffer_fini(&pages->sources[i].login);
+        buffer_fini(&pages->sources[i].cached);
+    }
     pthread_mutex_destroy(&pages->mutex);
     memory_free(pages);
 }
@@ -206,28 +272,34 @@ static void publish_readiness(struct pages *pages, struct node *node)
     pthread_mutex_unlock(&pages->mutex);
 }
 
+static void publish_facts(struct pages *pages, struct node *node, time_ms now_ms)
+{
+    pages->facts_due_ms = now_ms + FACTS_PERIOD_MS;
+    publish_readiness(pages, node);
+    atomic_store(&pages->audience, status_audience_of(node));
+    atomic_store(&pages->turned_ms, now_ms);
+}
+
+static void build(struct pages *pages, struct node *node, unsigned number, time_ms now_ms)
+{
+    const struct page_source *source = &pages->sources[number];
+    bool is_metrics = source->page == PAGE_METRICS;
+    if (!is_metrics && !status_is_ready(node)) return;
+    /* The readiness is refreshed, so that /ready and /metrics agree. */
+    if (is_metrics) publish_facts(pages, node, now_ms);
+    struct visitor visitor = visitor_of(node, source->is_local, buffer_bytes(&source->login));
+    atomic_fetch_and(&pages->wanted, ~(1u << number));
+    if (is_metrics)
+        http_deliver(pages->http, number, metrics_take(node, &visitor));
+    else
+        http_deliver(pages->http, number, status_capture(node, &visitor));
+    node_mark(node, is_metrics ? "metrics" : "status page");
+}
+
 void pages_turn(struct pages *pages, struct node *node, time_ms now_ms)
 {
-    unsigned wanted = atomic_load_explicit(&pages->wanted, memory_order_relaxed);
-    bool wants_metrics = wanted & 1u << SOURCE_METRICS;
-    /* Also refresh the readiness for each request of /metrics, so that /ready and /metrics
-     * agree. */
-    if (now_ms >= pages->facts_due_ms || wants_metrics) {
-        pages->facts_due_ms = now_ms + FACTS_PERIOD_MS;
-        publish_readiness(pages, node);
-        atomic_store(&pages->audience, status_audience_of(node));
-        atomic_store(&pages->turned_ms, now_ms);
-    }
-    if (wanted & 1u << SOURCE_STATUS && !status_is_ready(node)) wanted &= ~(1u << SOURCE_STATUS);
-    if (wanted == 0) return;
-    atomic_fetch_and(&pages->wanted, ~wanted);
-    if (wants_metrics) {
-        struct metric_page *before = http_deliver(pages->http, SOURCE_METRICS, metrics_take(node));
-        if (before != NULL) metric_page_destroy(before);
-        node_mark(node, "metrics");
-    }
-    if (wanted & 1u << SOURCE_STATUS) {
-        status_destroy(http_deliver(pages->http, SOURCE_STATUS, status_capture(node)));
-        node_mark(node, "status page");
-    }
+    if (now_ms >= pages->facts_due_ms) publish_facts(pages, node, now_ms);
+    unsigned wanted = atomic_load_explicit(&pages->wanted, memory_order_acquire);
+    for (unsigned number = 0; wanted >> number != 0; number++)
+        if (wanted >> number & 1) build(pages, node, number, now_ms);
 }

@@ -52,6 +52,7 @@ backup_read_lib = static_library('eir_backup_read',
     'backup/locate.c',
     'backup/messages.c',
     'backup/nodes_json.c',
+    'backup/key_counts.c',
     'backup/parts.c',
     'backup/reader.c',
     'backup/survey.c',
@@ -69,6 +70,12 @@ tool_input_lib = static_library('eir_tool_input',
   include_directories: src_inc, link_with: option_table_lib, dependencies: [resp_dep, base_dep])
 tool_input_dep = declare_dependency(link_with: tool_input_lib, include_directories: src_inc,
   dependencies: [resp_dep, base_dep])
+
+# The command line of eir-cli, for unit tests.
+cli_options_lib = static_library('eir_cli_options', files('client/options.c', 'client/verbs.c'),
+  include_directories: src_inc, dependencies: [cluster_plan_dep, tool_input_dep, os_dep])
+cli_options_dep = declare_dependency(link_with: cli_options_lib, include_directories: src_inc,
+  dependencies: [cluster_plan_dep, tool_input_dep, os_dep])
 
 eir_cli = disabler() # without libedit, the tests that run eir-cli are left out too
 if edit_dep.found()
@@ -99,9 +106,9 @@ if edit_dep.found()
       'cli/stat.c',
       'cli/syntax.c',
       'cli/walk.c',
+      'client/command_words.c',
       'client/format.c',
       'client/link.c',
-      'client/options.c',
       'client/sync_file.c',
       'client/transfer.c',
       'cluster/addresses.c',
@@ -110,6 +117,7 @@ if edit_dep.found()
       'cluster/backup.c',
       'cluster/backup_cut.c',
       'cluster/backup_keep.c',
+      'cluster/backup_loss.c',
       'cluster/backup_replace.c',
       'cluster/backup_sync.c',
       'cluster/backup_writer.c',
@@ -164,6 +172,7 @@ if edit_dep.found()
       'local/certificates.c',
       'local/demo.c',
       'local/entrypoint.c',
+      'local/ready.c',
       'local/form.c',
       'local/isolate.c',
       'local/nodes.c',
@@ -181,7 +190,7 @@ if edit_dep.found()
     ),
     include_directories: src_inc,
     dependencies: [backup_read_dep, cluster_plan_dep, tool_input_dep, resp_dep, os_dep, base_dep,
-      local_input_dep, edit_dep],
+      cli_options_dep, local_input_dep, edit_dep],
     install: true)
 endif
 
@@ -246,6 +255,7 @@ eir_check = executable('eir-check',
     'check/support.c',
   ),
   include_directories: src_inc,
+  link_with: option_table_lib,
   dependencies: [persist_dep, search_dep, cluster_dep, os_dep, base_dep], install: true)
 
 # The target `reference` writes valkey.conf and docs/reference/ from the tables in the source.

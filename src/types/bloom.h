@@ -53,9 +53,11 @@ enum bloom_fault {
     BLOOM_OK,
     BLOOM_FULL, /* the key does not scale */
     BLOOM_TOO_LARGE,
+    BLOOM_NOT_STORABLE, /* no file format could hold the key */
     BLOOM_NO_MEMORY,
     BLOOM_TOO_MANY_HASHES,
     BLOOM_RATE_TOO_LOW,
+    BLOOM_RATE_NOT_KEPT,
     BLOOM_CAPACITY_TOO_HIGH,
     BLOOM_MALFORMED,
     BLOOM_FAULT_COUNT
@@ -69,8 +71,8 @@ struct bloom_limits {
 };
 /* For data that a server has accepted before. */
 #define BLOOM_LIMITS_WIDEST ((struct bloom_limits){ UINT64_MAX, UINT64_MAX, UINT64_MAX })
-/* The limits for a client, apart from maxmemory. */
-struct bloom_limits bloom_client_limits(const struct bloom_rules *rules);
+/* The limits for a client, apart from what maxmemory leaves. */
+struct bloom_limits bloom_client_limits(const struct bloom_rules *rules, enum bloom_kind kind);
 
 /* ---- Sizes (bloom_sizes.c) ---- */
 
@@ -86,6 +88,12 @@ double bloom_rate_at(const struct bloom_shape *shape, uint64_t index);
 /* The capacity that a key of this shape and first capacity can grow to, and what stops it. */
 uint64_t bloom_capacity_max(const struct bloom_shape *shape, uint64_t capacity,
                             const struct bloom_limits *limits, enum bloom_fault *obstacle);
+
+/* ---- Rates (bloom_rate.c) ---- */
+
+/* Turns the rate and capacity that a client asks for into those of a new key that keeps that rate
+ * however far it grows. The rate may fall, and the capacity rise. */
+NODISCARD enum bloom_fault bloom_fit(struct bloom_shape *shape, uint64_t *capacity);
 
 /* ---- A key ---- */
 

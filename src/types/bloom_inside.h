@@ -24,6 +24,10 @@ struct bloom {
 
 /* ---- bloom_sizes.c ---- */
 
+/* A lookup tests at most so many bits, which takes about 0.1 ms. At the default rate this allows
+ * 354 filters. */
+#define BLOOM_CLIENT_HASH_COUNT_MAX 65536
+
 /* Plans the filter that follows `last`, or with NULL the first one, which has `capacity`. */
 NODISCARD enum bloom_fault bloom_plan(const struct bloom_shape *shape, uint64_t index,
                                       const struct bloom_filter *last, uint64_t capacity,

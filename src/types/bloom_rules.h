@@ -22,7 +22,8 @@ struct bloom_parameters {
 struct bloom_rules {
     enum bloom_kind kind; /* bf.module: the kind of new keys, and the forms of commands */
     bool has_random_seed; /* bf.bloom-use-random-seed */
-    uint64_t size_max;    /* bf.bloom-memory-usage-limit */
+    uint64_t size_max;    /* bf.bloom-memory-usage-limit; 0: bloom_client_limits chooses */
+    uint64_t maxmemory;   /* 0: none */
     struct bloom_parameters defaults[BLOOM_KIND_COUNT];
 };
 

@@ -14,15 +14,24 @@
 #define FILTER_COUNT_MAX (UINT64_C(1) << 22)
 /* The sums of capacities and counts are replied as signed integers. */
 #define CAPACITY_MAX (UINT64_C(1) << 62)
-/* A lookup tests at most so many bits, which takes about 0.1 ms. At the default rate this allows
- * 354 filters. */
-#define CLIENT_HASH_COUNT_MAX 65536
+/* At its defaults, valkey-bloom refuses a snapshot that has a larger key. */
+#define VALKEY_SIZE_MAX (128 * MIB)
+/* RedisBloom has no limit. Without maxmemory a filter gets that of a string, so that one short
+ * command cannot exhaust the machine's memory. */
+#define REDIS_SIZE_MAX (512 * MIB)
 
-struct bloom_limits bloom_client_limits(const struct bloom_rules *rules)
+static uint64_t size_max_of(const struct bloom_rules *rules, enum bloom_kind kind)
 {
-    return (struct bloom_limits){ .size_max = rules->size_max,
+    if (rules->size_max != 0) return rules->size_max;
+    if (kind == BLOOM_VALKEY) return VALKEY_SIZE_MAX;
+    return MAX(rules->maxmemory, (uint64_t)REDIS_SIZE_MAX);
+}
+
+struct bloom_limits bloom_client_limits(const struct bloom_rules *rules, enum bloom_kind kind)
+{
+    return (struct bloom_limits){ .size_max = size_max_of(rules, kind),
                                   .memory_max = UINT64_MAX,
-                                  .hash_count_max = CLIENT_HASH_COUNT_MAX };
+                                  .hash_count_max = BLOOM_CLIENT_HASH_COUNT_MAX };
 }
 
 /* The constants are the sizes of each module's own structures. */
@@ -52,7 +61,7 @@ static enum bloom_fault size_as_redis(struct bloom_filter *filter)
     if (filter->rate <= 0) return BLOOM_RATE_TOO_LOW;
     filter->bits_per_item = -log(filter->rate) / 0.480453013918201;
     double bits = (double)filter->capacity * filter->bits_per_item;
-    if (bits > 8.0 * (double)STORED_SIZE_MAX) return BLOOM_TOO_LARGE;
+    if (bits > 8.0 * (double)STORED_SIZE_MAX) return BLOOM_NOT_STORABLE;
     filter->size = (MAX((uint64_t)bits, UINT64_C(1)) + 63) / 64 * 8;
     filter->hash_count = (uint32_t)ceil(BLOOM_REDIS_LN2 * filter->bits_per_item);
     return BLOOM_OK;
@@ -63,7 +72,7 @@ static enum bloom_fault size_as_valkey(struct bloom_filter *filter)
     if (filter->rate <= DBL_MIN) return BLOOM_RATE_TOO_LOW;
     double items = (double)filter->capacity;
     double size = ceil(items * log(filter->rate) / (-8 * (M_LN2 * M_LN2)));
-    if (size > (double)STORED_SIZE_MAX) return BLOOM_TOO_LARGE;
+    if (size > (double)STORED_SIZE_MAX) return BLOOM_NOT_STORABLE;
     filter->size = (uint64_t)size;
     filter->hash_count = (uint32_t)MAX(round(8 * size / items * M_LN2), 1.0);
     return BLOOM_OK;
@@ -93,7 +102,7 @@ enum bloom_fault bloom_sums_add(struct bloom_sums *sums, enum bloom_kind kind,
                                 const struct bloom_filter *filter,
                                 const struct bloom_limits *limits)
 {
-    if (filter->size > STORED_SIZE_MAX) return BLOOM_TOO_LARGE;
+    if (filter->size > STORED_SIZE_MAX) return BLOOM_NOT_STORABLE;
     if (filter->capacity > CAPACITY_MAX - sums->capacity) return BLOOM_CAPACITY_TOO_HIGH;
     struct bloom_sums after = { .filter_count = sums->filter_count + 1,
                                 .size = sums->size + filter->size,
@@ -102,7 +111,7 @@ enum bloom_fault bloom_sums_add(struct bloom_sums *sums, enum bloom_kind kind,
                                 .hash_count = sums->hash_count + filter->hash_count };
     uint64_t size = bloom_size(kind, &after);
     if (size > limits->size_max) return BLOOM_TOO_LARGE;
-    if (kind == BLOOM_VALKEY && size > STORED_SIZE_MAX) return BLOOM_TOO_LARGE;
+    if (kind == BLOOM_VALKEY && size > STORED_SIZE_MAX) return BLOOM_NOT_STORABLE;
     if (after.hash_count > limits->hash_count_max || after.filter_count > FILTER_COUNT_MAX)
         return BLOOM_TOO_MANY_HASHES;
     if (size > limits->memory_max) return BLOOM_NO_MEMORY;

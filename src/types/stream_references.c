@@ -3,6 +3,7 @@
 #include "types/stream_references.h"
 
 #include "base/ensure.h"
+#include "base/heap_array.h"
 #include "base/memory.h"
 #include "types/stream_parts.h"
 
@@ -13,18 +14,18 @@ struct stream_reference_cursor {
     size_t group_index;
 };
 
+static inline bool is_lower(const void *a, const void *b, void *context)
+{
+    const struct stream_reference_cursor *left = a, *right = b;
+    return stream_id_compare(left->id, right->id) < 0;
+}
+
 static void sift_down(struct stream_references *references, size_t index)
 {
-    struct stream_reference_cursor *heap = references->heap;
-    for (size_t child; (child = 2 * index + 1) < references->count; index = child) {
-        if (child + 1 < references->count &&
-            stream_id_compare(heap[child + 1].id, heap[child].id) < 0)
-            child++;
-        if (stream_id_compare(heap[index].id, heap[child].id) <= 0) return;
-        struct stream_reference_cursor parent = heap[index];
-        heap[index] = heap[child];
-        heap[child] = parent;
-    }
+    struct stream_reference_cursor cursor = references->heap[index];
+    const struct heap_array heap = { references->heap, sizeof(cursor), references->count,
+                                     is_lower };
+    heap_sink(heap, index, &cursor);
 }
 
 void stream_references_init(struct stream_references *references, const struct stream *stream)

@@ -7,11 +7,13 @@
 #include "base/blocks.h"
 #include "base/ensure.h"
 #include "base/memory.h"
+#include "types/string_reader.h"
 #include "types/vacate.h"
 #include "types/value_kind.h"
 
 struct string {
     struct shared shared; /* the owner's reference and those of who sends it */
+    struct value_reader *readers;
     size_t size;
     size_t capacity; /* bytes that data has room for */
     char *data;      /* `own`, or in an adopted block */
@@ -57,6 +59,7 @@ static struct string *create(size_t size, size_t capacity)
     size_t allocated = block_size(sizeof(struct string) + capacity);
     struct string *string = block_resize(NULL, 0, allocated);
     string->shared = (struct shared){ .references = 1, .release = release };
+    string->readers = NULL;
     string->size = size;
     string->capacity = allocated - sizeof(*string);
     string->data = string->own;
@@ -111,7 +114,9 @@ struct string *string_create_zero(size_t size)
 
 void string_destroy(struct string *string)
 {
-    if (string != NULL) shared_leave(&string->shared, MEMORY_REPLIES, string_memory(string));
+    if (string == NULL) return;
+    ensure(string->readers == NULL);
+    shared_leave(&string->shared, MEMORY_REPLIES, string_memory(string));
 }
 
 struct string *string_copy(const struct string *string)
@@ -126,7 +131,7 @@ struct bytes string_bytes(const struct string *string)
 
 size_t string_memory(const struct string *string)
 {
-    return is_adopted(string) ? ADOPTED_SIZE + adopted_size(string)
+    return is_adopted(string) ? memory_class(ADOPTED_SIZE) + adopted_size(string)
                               : sizeof(*string) + string->capacity;
 }
 
@@ -135,20 +140,38 @@ struct shared *string_shared(struct string *string)
     return &string->shared;
 }
 
+/* The head stays where it is, and a long block is remapped without a copy. */
+static void grow_adopted(struct string *string, size_t capacity)
+{
+    char *block = adopted_block(string);
+    size_t at = (size_t)(string->data - block), allocated = block_size(at + capacity);
+    block = block_resize(block, adopted_size(string), allocated);
+    memcpy(string->own, &block, sizeof(block));
+    string->data = block + at;
+    string->capacity = allocated - at;
+}
+
+void string_before_write(struct string *string, size_t offset, size_t size)
+{
+    if (HAS_READERS(string->readers)) string_readers_before_write(string->readers, offset, size);
+}
+
 char *string_open(struct string **place, size_t size)
 {
     struct string *string = *place;
     size_t size_after = MAX(size, string->size);
-    bool is_kept = !shared_is_shared(&string->shared);
     size_t capacity = string->capacity;
     if (size_after > capacity) capacity = MAX(size_after, capacity + capacity / 2);
 
-    if (is_adopted(string) && capacity != string->capacity) is_kept = false;
-    if (!is_kept) {
+    if (shared_is_shared(&string->shared)) {
         struct string *copy = create(string->size, capacity);
         memcpy(copy->data, string->data, string->size);
+        copy->readers = string->readers;
+        string->readers = NULL;
         string_destroy(string);
         string = copy;
+    } else if (capacity != string->capacity && is_adopted(string)) {
+        grow_adopted(string, capacity);
     } else if (capacity != string->capacity) {
         size_t allocated = block_size(sizeof(*string) + capacity);
         string = block_resize(string, sizeof(*string) + string->capacity, allocated);
@@ -158,6 +181,7 @@ char *string_open(struct string **place, size_t size)
     if (size_after > string->size)
         memset(string->data + string->size, 0, size_after - string->size);
     string->size = size_after;
+    if (HAS_READERS(string->readers)) string_readers_follow(string, string->data, &string->readers);
     *place = string;
     return string->data;
 }
@@ -226,6 +250,12 @@ static const char *encoding_of_string(const void *value)
     return "raw";
 }
 
+static struct value_reader *open_reader(void *value)
+{
+    struct string *string = value;
+    return string_reader_open(string, string_bytes(string), &string->readers);
+}
+
 static void *vacate_string(void *value, struct vacate *vacate)
 {
     struct string *string = value;
@@ -240,5 +270,7 @@ const struct value_kind string_kind = {
     .memory = memory_of_string,
     .free_effort = free_effort_of_string,
     .encoding = encoding_of_string,
+    .reader_open = open_reader,
+    .reader_close = string_reader_close,
     .vacate = vacate_string,
 };

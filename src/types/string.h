@@ -49,6 +49,8 @@ struct shared *string_shared(struct string *string);
 /* The string's bytes for writing, with room for `size` of them, those beyond the old size zero;
  * never shrinks. *string may move. Growth is by a half, so that appending is cheap on average. */
 char *string_open(struct string **string, size_t size);
+/* Lets the string's readers keep `size` bytes from `offset`. Call it before those are changed. */
+void string_before_write(struct string *string, size_t offset, size_t size);
 
 /* Moves it, or its bytes, to where memory is used better; false when it stays, because it stands
  * well or somebody else holds a reference. */

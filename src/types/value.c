@@ -128,7 +128,6 @@ const struct value_rules value_rules_preset = {
     .json_depth_max = 128,
     .bloom = { .kind = BLOOM_REDIS,
                .has_random_seed = true,
-               .size_max = 128 * MIB,
                .defaults = { [BLOOM_REDIS] = { 100, 0.01, BLOOM_REDIS_RATIO, 2 },
                              [BLOOM_VALKEY] = { 100, 0.01, 0.5, 2 } } },
 };

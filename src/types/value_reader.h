@@ -3,7 +3,8 @@
  *
  * The value lists its readers. Its lowest mutators let each reader keep the old state of the
  * element, node or page that is about to change, unless the reader has passed it. While a value has
- * readers it keeps its address and its large form. It must not be freed or defragmented.
+ * readers it keeps its address and its large form. It must not be freed or defragmented. Only a
+ * string may move when it is written to, and then updates its readers.
  *
  * This struct is the first member of each type's reader. value.h opens and closes them. */
 #ifndef EIR_TYPES_VALUE_READER_H

@@ -36,9 +36,8 @@ CACHE_COMMANDS = sorted(SPLIT_COMMANDS | {"set", "setex", "psetex", "hset", "hms
                                           "pexpire", "persist", "get", "hgetall", "ttl"})
 WHOLE_DATABASE = {"keys", "scan", "dbsize", "randomkey", "flushdb", "info"}
 FUNCTION_CHANGES = {"function|load", "function|delete", "function|flush", "function|restore"}
-# Commands that the proxy refuses in a transaction, because they change the connection or concern
-# all nodes.
-NOT_QUEUED = FUNCTION_CHANGES | {"select", "flushall", "readonly", "readwrite", "script|flush"}
+# Commands that the proxy refuses in a transaction, because they change several nodes.
+NOT_QUEUED = FUNCTION_CHANGES | {"flushall", "script|flush", "client|tracking"}
 HOW_KEPT = {"dump", "object|encoding", "object|refcount"}
 SORT_REFUSAL = "denied in Cluster mode"  # a part of the error text for SORT with BY or GET
 # An unknown command, which the reference server gets in place of a request that the proxy has
@@ -174,7 +173,8 @@ class Comparison(differential.Comparison):
         for text, is_documented in (
                 ("not available on proxy-port", name in self.admin | {"restore-asking", "swapdb"}),
                 ("not allowed inside a transaction on proxy-port",
-                 is_queued and (name in NOT_QUEUED or family in ("client", "pubsub"))),
+                 is_queued and name in NOT_QUEUED),
+                ("or at the end of the transaction", name == "exec"),
                 ("can use a whole database only", self.kind != PINNED and name in WHOLE_DATABASE),
                 ("is not atomic across shards", self.kind == ORDINARY and family[:5] == "flush"),
                 ("only if cluster-share names it", name in FUNCTION_CHANGES),

@@ -25,6 +25,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     expect_inside(whole.path, data, size);
     expect_inside(whole.host, data, size);
     ensure(whole.timeout_ms >= 0);
+    ensure(whole.login.size <= MIN(size, (size_t)HTTP_LOGIN_MAX));
 
     struct http_head head;
     ensure(http_head_parse(bytes_of(data, whole.size), &head) == HTTP_COMPLETE);

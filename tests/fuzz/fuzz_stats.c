@@ -2,6 +2,7 @@
  * is understood is written again as the same bytes. */
 #include "cluster/codec/cursor.h"
 #include "cluster/codec/stats.h"
+#include "index_format/share.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -31,5 +32,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     buffer_append(&message, bytes_of(data, size));
     check(buffer_bytes(&message));
     buffer_fini(&message);
+    /* The shares of indexes are opaque in the message, and have a reader of their own. */
+    struct buffer shares = { 0 };
+    index_shares_read(bytes_of(data, size), 0, &shares);
+    buffer_fini(&shares);
     return 0;
 }

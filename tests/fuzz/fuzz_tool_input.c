@@ -37,6 +37,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (since_read(input, 1800000000000, &since))
         ensure(since.wall_ms > -86400000 && since.wall_ms < (time_ms)1 << 48);
 
+    struct bytes password, again;
+    if (text_find_password(input, &password) == NULL) {
+        ensure(password.size > 0 && bytes_index_of(password, '\n') < 0);
+        if (text_find_password(password, &again) == NULL) ensure(bytes_equal(password, again));
+    }
+
     struct bytes rest = input;
     for (struct bytes line; text_next_line(&rest, &line);)
         ensure(text_character_size(text_skip_bom(line)) <= line.size);

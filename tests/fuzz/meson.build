@@ -44,6 +44,7 @@ fuzz_harnesses = [
   ['search_parts', search_dep, '5000'],
   ['search_modules', [persist_dep, search_dep], '10000'],
   ['search_query', search_dep, '10000'],
+  ['search_words', search_dep, '1000'],
   ['sentinel', node_dep, '5000'],
   ['snapshot', [persist_dep, search_dep]],
   ['source', node_dep],

@@ -1,4 +1,4 @@
-"""Clusters of Eir, Valkey and earlier Eir nodes for the tests of this folder: kinds of nodes, views
+"""Clusters of Eir, Valkey and released nodes for the tests of this folder: kinds of nodes, views
 of a cluster that must agree, data that must be equal, and Valkey's log, which must not complain
 about us."""
 import re
@@ -9,9 +9,7 @@ import eirtest
 from eirtest import wait_until
 from resp_client import ClusterClient, ReplyError
 
-EIR, VALKEY, RELEASED, SECOND_RELEASE = "eir", "valkey", "released", "second release"
-THIRD_RELEASE, FOURTH_RELEASE, FIFTH_RELEASE = "third release", "fourth release", "fifth release"
-RELEASES = (RELEASED, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE, FIFTH_RELEASE)
+EIR, VALKEY, RELEASED = "eir", "valkey", "released"
 
 # Long enough that no node of a busy machine is taken for dead, short enough for Valkey's elections.
 NODE_TIMEOUT_MS = 4000
@@ -36,13 +34,12 @@ EXPECTED_WARNINGS = [
 
 
 def program_of(kind):
-    if kind in RELEASES:
-        return eirtest.released_server(RELEASES.index(kind) + 1)
-    return {EIR: eirtest.eir_server(), VALKEY: eirtest.peer("valkey-server")}[kind]
+    return {EIR: eirtest.eir_server(), VALKEY: eirtest.peer("valkey-server"),
+            RELEASED: eirtest.released_server()}[kind]
 
 
 def kind_of(server):
-    return next(kind for kind in (EIR, VALKEY, *RELEASES) if program_of(kind) == server.program)
+    return next(kind for kind in (EIR, VALKEY, RELEASED) if program_of(kind) == server.program)
 
 
 def cli(*words, seconds=60.0, typed=""):

@@ -1,4 +1,4 @@
-"""Scenarios of mixed clusters, shared by the tests with Valkey and with earlier releases."""
+"""Scenarios of mixed clusters, shared by the tests with Valkey and with the last release."""
 import contextlib
 
 import eirtest
@@ -48,7 +48,7 @@ class Deaths(TestCase):
 
 class InPlace(TestCase):
     """Each node stops, and restarts on the same port and directory as another server program:
-    Valkey, this Eir or an earlier release."""
+    Valkey, this Eir or the last release."""
 
     def setUp(self):
         super().setUp()

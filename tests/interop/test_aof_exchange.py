@@ -1,14 +1,13 @@
-"""AOF compatibility: Eir, Valkey and release 0.1 take turns on one AOF directory."""
+"""AOF compatibility: Eir, Valkey and the last release take turns on one AOF directory."""
 import glob
 import os
-import time
 
 import eirtest
 import mixed_stories
 import voters
 from eirtest import wait_until
 from formats import aof_files
-from mixed import EIR, RELEASED, VALKEY, kind_of, program_of, wait_agreed
+from mixed import EIR, RELEASED, VALKEY, program_of, wait_agreed
 
 FAR_MS = 4102444800000
 VALUES = [
@@ -87,18 +86,9 @@ class Alone(aof_files.TestCase):
 
 class Rolling(mixed_stories.InPlace):
     def change(self, nodes, node, kind):
-        """Restarts the node with another program. Saves a snapshot only when changing from or to
-        the first release, which has no AOF."""
-        if kind_of(node) == RELEASED:
-            # Wait for the next second, so that the new snapshot counts as newer than the files of
-            # the node's last run. The files record their times in whole seconds.
-            wait_until(lambda: int(time.time()) > self.stopped.get(node, 0))
-        else:
-            aof_files.wait_rewritten(node)
-        if RELEASED in (kind, kind_of(node)):
-            eirtest.save(node)
+        """Restarts the node with another program, and saves no snapshot."""
+        aof_files.wait_rewritten(node)
         self.assertEqual(node.stop(), 0)
-        self.stopped[node] = int(time.time())
         node.program = program_of(kind)
         try:
             node.start()
@@ -111,7 +101,6 @@ class Rolling(mixed_stories.InPlace):
         wait_agreed(nodes, len(nodes))
 
     def roll(self, first, kinds):
-        self.stopped = {}
         nodes = self.start_mixed([first], replicas=1, appendonly="yes").nodes
         self.there_and_back(nodes, kinds)
         return [len(glob.glob(os.path.join(node.folder, "appendonlydir.*"))) for node in nodes]
@@ -174,9 +163,9 @@ class Rolling(mixed_stories.InPlace):
         # proof that the primary's AOF was newer.
         wait_until(lambda: glob.glob(os.path.join(replica.folder, "removed-*.rdb")))
 
-    @eirtest.needs_release(1)
-    def test_from_the_first_release_and_back_and_past_the_aof_that_it_ignored(self):
-        self.assertEqual(self.roll(RELEASED, [EIR, RELEASED, EIR]), [1] * 6)
+    @eirtest.needs_release
+    def test_from_the_last_release_and_back(self):
+        self.assertEqual(self.roll(RELEASED, [EIR, RELEASED]), [0] * 6)
 
 
 if __name__ == "__main__":

@@ -1,14 +1,13 @@
 """Tests that no Bloom filter is silently lost when it meets a server that cannot hold it: Valkey
-without the module, or Eir 0.5. test_json_older.py has more cases of the same rules."""
+without the module. test_json_older.py has more cases of the same rules."""
 import os
 import re
 import shutil
 
 import cli
 import eirtest
-import sites
 import slot_moves
-from cluster_cli import Tool, eir
+from cluster_cli import eir
 from eirtest import key_in_slot, wait_until
 from formats import bloom_filters
 
@@ -197,81 +196,6 @@ class Valkey(Older, eirtest.TestCase):
         wait_until(lambda: "BF.INSERT" in older.log(), 20)
         ours.call("CONFIG", "SET", "bf.peers-have-module", "no")
         wait_until(lambda: not is_linked(older), 20)
-
-
-@eirtest.needs_release(5)
-class FifthRelease(Older, eirtest.TestCase):
-    def program(self):
-        return eirtest.released_server(5)
-
-    def test_it_still_gets_documents_and_no_option_lets_it_get_filters(self):
-        ours, older = self.start_pair()
-        self.follow(older, ours)
-        ours.call("CONFIG", "SET", "bf.peers-have-module", "redisbloom")
-        self.assertIn(REFUSED, str(ask(ours, "BF.ADD", "k", 1)))
-        ours.call("JSON.SET", "d", "$", 1)
-        wait_until(lambda: older.call("JSON.GET", "d") == b"1")
-
-    def test_a_backup_is_not_restored_to_it(self):
-        self.check_no_restore([self.program(), None], "Bloom filters, which node")
-
-    def test_an_import_brings_what_every_primary_can_hold(self):
-        lone = self.start_server()
-        lone.call("JSON.SET", "document", "$", 1)
-        for module in bloom_filters.MODULES:
-            lone.call("CONFIG", "SET", "bf.module", module)
-            lone.call("BF.ADD", module, "a")
-        for program, count in (None, 3), (self.program(), 1):
-            node = self.form([program], shards=1, replicas=0).nodes[0]
-            words = "import", node.address, "--cluster-from", lone.address, "--cluster-copy"
-            if program:
-                self.assertIn("lacks that type", eir(*words, status=1))
-                self.assertEqual(node.call("DBSIZE"), 0)
-                node.call("CONFIG", "SET", "skip-unsupported-keys", "yes")
-            self.assertEqual("Left out" in eir(*words), count < 3)
-            self.assertEqual(node.call("DBSIZE"), count)
-
-    def test_scale_says_why_slots_do_not_move_to_it(self):
-        nodes = self.start_cluster(shards=3, replicas=0).nodes
-        for source in nodes:
-            for slot in sorted(eirtest.owned_slots(source.client()))[::500]:
-                source.call("BF.ADD", key_in_slot(slot), "a")
-        source = nodes[0]
-        self.start_server(program=self.program(), cluster_enabled="yes",
-                          cluster_seeds=source.address)
-        tool = Tool(eirtest.eir_cli(), "scale", source.address, 4)
-        tool.read(until="slot migration of")
-        tool.process.kill()
-        self.assertRegex(tool.end().out, "The last slot migration of .* has failed: .*BF")
-
-
-@eirtest.needs_release(5)
-class Standby(sites.TestCase):
-    def start_with(self, program):
-        return self.start_sites(self.new_site("a"), self.new_site("b", programs=[program]))
-
-    def test_a_standby_that_came_first_counts_as_a_replica(self):
-        for program, reply in (eirtest.released_server(5), REFUSED), (None, "1"):
-            active, standby = self.start_with(program)
-            self.standby("follow", standby, active)
-            self.wait_streaming(standby)
-            self.assertIn(reply, str(ask(active.nodes[0], "BF.ADD", "k", 1)))
-            active.nodes[0].call("JSON.SET", "d", "$", 1)
-            wait_until(lambda one=active.nodes[0], other=standby.nodes[0]:
-                       one.call("DBSIZE") == other.call("DBSIZE"))
-
-    def test_a_standby_that_comes_later_gets_no_sync(self):
-        active, standby = self.start_with(eirtest.released_server(5))
-        primary = active.nodes[0]
-        primary.call("BF.ADD", "k", 1)
-        primary.call("SET", "other", 1)
-        syncs = sites.counter(primary, "sync_full")
-        self.standby("follow", standby, active)
-        wait_until(lambda: "has Bloom" in standby.nodes[0].log(), 20)
-        self.assertEqual(sites.counter(primary, "sync_full"), syncs)
-        primary.call("DEL", "k")
-        self.wait_streaming(standby, 30)
-        self.assertEqual(standby.nodes[0].call("DBSIZE"), 1)
 
 
 if __name__ == "__main__":

@@ -5,14 +5,13 @@ import os
 import eirtest
 import mixed_stories
 import voters
-from mixed import EIR, RELEASED, SECOND_RELEASE, VALKEY, program_of, wait_agreed
+from mixed import EIR, VALKEY, program_of, wait_agreed
 from mixed_stories import primaries_and_replicas
 
 
-class WithOlder(mixed_stories.InPlace):
-    """Upgrade tests that apply to Valkey and to every earlier Eir release. A subclass sets `old` to
-    the server to test with."""
-    old = None
+@eirtest.needs_peer
+class Valkey(mixed_stories.InPlace):
+    old = VALKEY
 
     def form(self, shards, size, kind):
         return self.start_cluster(shards=shards, replicas=size - 1, programs=[program_of(kind)],
@@ -50,51 +49,6 @@ class WithOlder(mixed_stories.InPlace):
         wait_agreed(cluster.nodes, len(cluster.nodes))
         self.writer.wait_progress()
 
-
-class WithRelease(WithOlder):
-    def gains_failover_and_goes_back(self, shards, size):
-        cluster = self.form(shards, size, self.old)
-        with self.under_load(cluster.nodes):
-            self.change_all(cluster.nodes, EIR)
-            voters.wait_voters(cluster, 3)
-            self.replace_a_primary(cluster)
-            voters.wait_voters(cluster, 3)
-            # No CLUSTER FAILOVER is needed: this primary hands over to a replica when it is
-            # stopped.
-            primary = cluster.primary_of(0)
-            self.change(cluster.nodes, primary, self.old)
-            self.wait_off([node for node in cluster.nodes if node is not primary])
-            self.change_all(cluster.nodes, self.old)
-
-    def test_one_shard_gains_failover_by_the_upgrade(self):
-        self.gains_failover_and_goes_back(1, 3)
-
-    def test_two_shards_gain_failover_by_the_upgrade(self):
-        self.gains_failover_and_goes_back(2, 2)
-
-
-@eirtest.needs_peer
-class Valkey(WithOlder):
-    old = VALKEY
-
-
-older = eirtest.soak_except("test_one_shard_gains_failover_by_the_upgrade",
-                            "test_consensus_is_off_while_one_member_is_older")
-
-
-@eirtest.needs_release(1)
-@older
-class First(WithRelease):
-    old = RELEASED
-
-
-@eirtest.needs_release(2)
-@older
-class Second(WithRelease):
-    old = SECOND_RELEASE
-
-
-del WithOlder, WithRelease  # keeps unittest from running the base classes, which set no old version
 
 if __name__ == "__main__":
     eirtest.main()

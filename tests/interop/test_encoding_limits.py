@@ -84,19 +84,15 @@ class Case(eirtest.TestCase):
 
 class Ways:
     """The ways between Eir and the program `other`."""
-    reads_files = True
-
-    def files_to_other(self):
-        return self.values()
 
     def test_by_snapshot(self):
         for source, target, values in ((self.other(), None, self.values()),
-                                       (None, self.other(), self.files_to_other())):
+                                       (None, self.other(), self.values())):
             server = self.start(source)
             self.fill(server, values)
             loaded = self.load_snapshot(server, target)
             self.expect_at(loaded)
-            if target is None and self.reads_files:
+            if target is None:
                 self.expect_at(self.load_snapshot(loaded, source))
 
     def test_by_full_sync(self):
@@ -109,7 +105,7 @@ class Ways:
 
     def test_by_payload_and_on_to_a_replica(self):
         for source, target, values in ((self.other(), None, self.values()),
-                                       (None, self.other(), self.files_to_other())):
+                                       (None, self.other(), self.values())):
             sender, primary = self.start(source), self.start(target)
             replica = self.follow(primary, source)
             self.catch_up(primary, replica)
@@ -189,19 +185,14 @@ class WithValkeyAndManyElements(WithValkey):
                                limits.crowded_listpacks())
 
 
-@eirtest.needs_release(5)
-class WithRelease5(Ways, Case):
-    reads_files = False
-
+@eirtest.needs_release
+class WithLastRelease(Ways, Case):
     def other(self):
-        return eirtest.released_server(5)
+        return eirtest.released_server()
 
     @staticmethod
     def values():
         return itertools.chain(usual_values(), limits.huge_texts(reach=0))
-
-    def files_to_other(self):
-        return ((key, requests) for key, requests in self.values() if not has_two_forms(key))
 
 
 @eirtest.long
@@ -242,9 +233,7 @@ class TwoForms(Case):
         ours.call("XADD", "s", "1-1", "f", b"x" * limits.TWO_FORMS[0])
         for words, form in (("version 9.1.0", newer), ("version 9.0.3", older), ("", older),
                             ("rdb-only 1", newer), ("capa rdb-channel-repl", newer),
-                            ("version 9.1.2 capa eir-redis", older),
-                            ("version 9.1.2 capa eir-functions", older),
-                            ("version 9.1.2 capa eir-redis capa eir-back-lengths", newer)):
+                            ("version 9.1.2 capa eir-release:7", newer)):
             with socket.create_connection(("127.0.0.1", ours.port), 20) as link:
                 with link.makefile("rb") as replies:
                     link.sendall(encode("REPLCONF", "capa", "psync2", *words.split()))
@@ -268,9 +257,9 @@ class TwoForms(Case):
         valkey.call("ACL", "SETUSER", "mover", "+info")
         self.assertEqual(migrate("secret"), "OK")
 
-    @eirtest.needs_release(3, 4, 5)
+    @eirtest.needs_release
     def test_replicas_of_both_kinds_attach_together(self):
-        programs = [eirtest.peer("valkey-server"), None, *map(eirtest.released_server, (3, 4, 5))]
+        programs = [eirtest.peer("valkey-server"), None, eirtest.released_server()]
         for diskless in "yes", "no":
             primary = self.start(repl_diskless_sync=diskless, repl_diskless_sync_delay=60,
                                  repl_diskless_sync_max_replicas=len(programs))
@@ -303,36 +292,6 @@ class TwoForms(Case):
 
     def test_a_restored_backup_reaches_valkey_and_the_aof(self):
         self.check_restored_backup(eirtest.peer("valkey-server"))
-
-    @eirtest.needs_release(5)
-    def test_a_restored_backup_reaches_release_5(self):
-        self.check_restored_backup(eirtest.released_server(5))
-
-    @eirtest.needs_release(5)
-    def test_release_5_starts_on_an_aof_of_commands(self):
-        """This is the manual's way back for a server without replicas."""
-        ours = self.start(appendonly="yes")
-        self.fill(ours, limits.two_forms())
-        ours.call("CONFIG", "SET", "aof-use-rdb-preamble", "no")
-        ours.call("BGREWRITEAOF")
-        wait_until(lambda: ours.client().info("persistence")["aof_rewrites"] != "0"
-                   and ours.client().info("persistence")["aof_rewrite_in_progress"] == "0")
-        ours.stop()
-        self.forget_deleted_entries()
-        self.expect_at(self.start(eirtest.released_server(5), folder=ours.folder, appendonly="yes"))
-
-    @eirtest.needs_release(1, 2)
-    def test_the_bus_tells_the_first_releases_from_valkey(self):
-        cluster = self.start_cluster(shards=1, replicas=0, form="commands",
-                                     repl_diskless_sync_delay=0, **self.options)
-        primary = cluster.nodes[0]
-        self.fill(primary, limits.two_forms())
-        for number in 1, 2:
-            replica = self.start(eirtest.released_server(number), cluster_enabled="yes")
-            primary.call("CLUSTER", "MEET", "127.0.0.1", replica.port)
-            wait_until(lambda: replica.client().ask("CLUSTER", "REPLICATE", primary.id) == "OK", 20)
-            self.catch_up(primary, replica)
-            self.expect_at(replica)
 
 
 class ImpossibleStreams(Case):
@@ -418,10 +377,10 @@ class ImpossibleStreams(Case):
         self.expect_copies("k", "copy")
 
 
-@eirtest.needs_release(5)
+@eirtest.needs_release
 class Standby(Case, sites.TestCase):
-    def test_either_site_may_run_release_5(self):
-        for programs in (None, eirtest.released_server(5)), (eirtest.released_server(5), None):
+    def test_either_site_may_run_the_last_release(self):
+        for programs in (None, eirtest.released_server()), (eirtest.released_server(), None):
             active, standby = self.start_sites(*(
                 self.new_site(name, programs=[program], **self.options)
                 for name, program in zip("ab", programs)))

@@ -1,5 +1,5 @@
 """Tests that no JSON document is silently lost when it meets a server without JSON support: Valkey
-without its JSON module, or an earlier release of Eir."""
+without its JSON module."""
 import os
 import shutil
 
@@ -67,7 +67,7 @@ class Older:
         wait_until(lambda: "cannot hold JSON" in ours.log() and "has JSON" in older.log(), 20)
         self.assertFalse(is_linked(older))
 
-        # Once all JSON keys are deleted, the replica of the older release may reconnect, but must
+        # Once all JSON keys are deleted, the Valkey replica may reconnect, but must
         # get a full sync. In a partial sync it would skip the JSON.SET in the backlog, and the
         # RENAME would then not replace its string key `k`.
         ours.call("RENAME", "d", "k")
@@ -172,41 +172,30 @@ class Valkey(Older, eirtest.TestCase):
         wait_until(lambda: not is_linked(older), 20)
 
 
-@eirtest.needs_release(3)
-class ThirdRelease(Older, eirtest.TestCase):
-    NOT_ELECTED = "this replica has not completed a sync"
-
-    def program(self):
-        return eirtest.released_server(3)
-
-
-@eirtest.needs_release(4)
-class FourthRelease(eirtest.TestCase):
-    """Release 0.4 has JSON documents, but supports fewer paths, and interprets some differently."""
-
+@eirtest.needs_release
+class LastRelease(eirtest.TestCase):
     def check_replica(self, primary_program, replica_program):
         primary = self.start_server(program=primary_program, repl_diskless_sync_delay=0)
         replica = self.start_server(program=replica_program,
                                     replicaof="127.0.0.1 %d" % primary.port)
         eirtest.wait_replicated(primary)
         json_writes.write_rounds(primary.client(), int(os.environ.get("JSON_ROUNDS", 120)))
-        # Release 0.4 refuses the JSONPath filter below as too costly, even as a replica that gets
-        # it from its primary.
+        # This filter is near the limit on work, which a replica must not apply.
         primary.call("JSON.SET", "rows", "$",
                      "[%s]" % ",".join('{"id":%d,"s":"%0900d"}' % (n, n) for n in range(500)))
         ids = "||".join("@.id==%d" % number for number in range(490, 1500))
         reply = ask(primary, "JSON.DEL", "rows", "$[?(%s)]" % ids)
-        self.assertEqual(reply == 10, primary_program is None)
+        self.assertEqual(reply, 10)
         eirtest.wait_replicated(primary)
         self.assertEqual(json_writes.differences(*map(json_writes.documents, (primary, replica))),
                          [])
         self.assertEqual(replica.client().info("stats")["unexpected_error_replies"], "0")
 
     def test_random_writes_reach_it(self):
-        self.check_replica(None, eirtest.released_server(4))
+        self.check_replica(None, eirtest.released_server())
 
     def test_random_writes_come_from_it(self):
-        self.check_replica(eirtest.released_server(4), None)
+        self.check_replica(eirtest.released_server(), None)
 
 
 if __name__ == "__main__":

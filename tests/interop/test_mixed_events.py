@@ -5,12 +5,10 @@ import events
 
 
 @eirtest.needs_peer
-@eirtest.needs_release(1, 2)
 class Mixed(eirtest.TestCase):
-    def test_valkey_and_the_releases_are_named_as_missing(self):
-        programs = [eirtest.eir_server(), eirtest.peer("valkey-server"),
-                    eirtest.released_server(1), eirtest.released_server(2)]
-        today, *others = self.start_cluster(shards=4, replicas=0, form="commands",
+    def test_valkey_is_named_as_missing(self):
+        programs = [eirtest.eir_server(), eirtest.peer("valkey-server")]
+        today, *others = self.start_cluster(shards=2, replicas=0, form="commands",
                                             programs=programs).nodes
         for entry in today, others[0]:
             history = events.history(entry)
@@ -20,7 +18,7 @@ class Mixed(eirtest.TestCase):
                                            "it runs Valkey, or a release without CLUSTER EVENTS"))
         today.kill()
         self.assertIn("No events from node", cluster_cli.eir("events", others[0].address, status=1))
-        today.program = programs[3]  # restart with a server that does not touch the events file
+        today.program = programs[1]  # restart with a server that does not touch the events file
         self.assertEqual(today.start().call("PING"), "PONG")
 
 

@@ -14,12 +14,12 @@ def values(server):
 
 
 @eirtest.needs_peer
-@eirtest.needs_release(1)
+@eirtest.needs_release
 class OlderServers(eirtest.TestCase):
     def test_they_follow_the_stream_and_load_the_aof(self):
         primary = self.start_server(appendonly="yes", appendfsync="always",
                                     repl_diskless_sync_delay=0)
-        replicas = [self.start_peer(), self.start_server(program=eirtest.released_server(1))]
+        replicas = [self.start_peer(), self.start_server(program=eirtest.released_server())]
         for replica in replicas:
             replica.call("REPLICAOF", "127.0.0.1", primary.port)
         eirtest.wait_replicated(primary, 2)

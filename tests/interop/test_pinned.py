@@ -1,4 +1,4 @@
-"""Valkey and earlier releases know no pinned databases, and never get their keys."""
+"""Valkey knows no pinned databases, and never gets their keys."""
 import os
 import shutil
 
@@ -83,12 +83,6 @@ class Older:
 class Valkey(Older, eirtest.TestCase):
     def program(self):
         return eirtest.peer("valkey-server")
-
-
-@eirtest.needs_release(3)
-class ThirdRelease(Older, eirtest.TestCase):
-    def program(self):
-        return eirtest.released_server(3)
 
 
 if __name__ == "__main__":

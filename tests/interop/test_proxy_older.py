@@ -1,20 +1,20 @@
-"""The proxies of earlier releases and of this one forward to each other's nodes."""
+"""The proxies of the last release and of this one forward to each other's nodes."""
 import eirtest
 import proxies
 import voters
-from eirtest import key_in_slot, wait_until
-from mixed import EIR, FIFTH_RELEASE, FOURTH_RELEASE, program_of
+from eirtest import key_in_slot
+from mixed import EIR, RELEASED, program_of
 from proxies import PINNED, connect
 
 KEYS = [key_in_slot(slot) for slot in (0, 8000, 16000)]
 
 
-@eirtest.needs_release(4)
+@eirtest.needs_release
 class Mixed(proxies.ProxyCase):
     def setUp(self):
         super().setUp()
         self.cluster = self.form(3, 1, programs=[program_of(kind)
-                                                 for kind in (EIR, FOURTH_RELEASE, EIR)])
+                                                 for kind in (EIR, RELEASED, EIR)])
         self.new, self.old, _ = self.cluster.nodes
 
     def test_each_serves_the_keys_scripts_and_subscribers_of_the_other(self):
@@ -34,36 +34,18 @@ class Mixed(proxies.ProxyCase):
                     self.assertEqual([one.read()[1] for one in subscribers],
                                      [request[1].encode()] * 2)
 
-    def test_nothing_is_missed_unnoticed_because_of_the_older_node(self):
-        client = connect(self.new, protocol=3)
-        self.assertIn("before 0.5", str(client.ask("CLIENT", "TRACKING", "ON")))
-        client.send("SUBSCRIBE", "news")
-        wait_until(lambda: self.new.call("PUBSUB", "NUMSUB", "news")[1] == 1)
-        self.old.call("DEBUG", "CLUSTERLINK", "KILL", "TO", self.new.id)
-        self.assertEqual(client.read_until_closed().count(b"news"), 1)
 
-
-@eirtest.needs_release(5)
-class Fifth(proxies.ProxyCase):
+@eirtest.needs_release
+class Failover(proxies.ProxyCase):
     def setUp(self):
         super().setUp()
         self.cluster = self.form(1, 3, proxy_timeout=2000, programs=[
-            program_of(kind) for kind in (EIR, FIFTH_RELEASE, EIR)])
-        self.new, self.old, self.third = self.cluster.nodes
+            program_of(kind) for kind in (EIR, RELEASED, EIR)])
+        self.new, self.old, _ = self.cluster.nodes
 
     def make_primary(self, node):
         if self.cluster.primary_of(0) is not node:
             voters.promote(self.cluster, node)
-
-    def test_an_idle_crash_closes_subscribers_if_either_node_knows_no_idle_lease(self):
-        for entry, victim in (self.new, self.old), (self.old, self.third):
-            self.make_primary(entry)
-            subscriber = connect(entry)
-            subscriber.call("SUBSCRIBE", "news")
-            victim.kill()
-            self.assertEqual(subscriber.read_until_closed(), b"")
-            victim.start()
-            self.settle(self.cluster)
 
     def test_a_walk_goes_on_at_a_primary_of_the_other_release(self):
         names = {b"{a}%d" % number for number in range(2000)}

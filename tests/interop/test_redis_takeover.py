@@ -170,11 +170,6 @@ class Takeover(eirtest.TestCase):
     def test_valkey_gets_a_full_sync_after_a_restart_from_the_snapshot(self):
         self.check_older_replica(eirtest.peer("valkey-server"), save=(3600, 1))
 
-    @eirtest.needs_release(2)
-    def test_a_release_gets_a_full_sync_after_a_restart_from_the_aof(self):
-        self.check_older_replica(eirtest.released_server(2), appendonly="yes",
-                                 aof_use_rdb_preamble="no")
-
     def test_valkey_below_a_replica_of_redis_does_not_diverge(self):
         redis = self.start_redis(**QUICK)
         middle = self.start_replica(redis)

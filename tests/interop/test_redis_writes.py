@@ -165,7 +165,7 @@ class UnsupportedTypes(Following):
 
 
 @eirtest.needs_peer
-@eirtest.needs_release(1)
+@eirtest.needs_release
 class OlderReplicas(Following):
     def test_they_follow_the_commands_of_valkey_9_2(self):
         forms = ["SET $s $V [GET] IFNE ($V|get) [GET] [($E|KEEPTTL)]", "DELEX $s (IFEQ|IFNE) $V",

@@ -46,9 +46,9 @@ class Restore(eirtest.TestCase):
     def test_valkey_takes_the_stream_and_the_aof_of_a_restore(self):
         self.check_replica(eirtest.peer("valkey-server"))
 
-    @eirtest.needs_release(2)
-    def test_the_second_release_takes_the_stream_and_the_aof_of_a_restore(self):
-        self.check_replica(eirtest.released_server(2))
+    @eirtest.needs_release
+    def test_the_last_release_takes_the_stream_and_the_aof_of_a_restore(self):
+        self.check_replica(eirtest.released_server())
 
 
 if __name__ == "__main__":

@@ -3,7 +3,6 @@ a reader of its files."""
 import os
 import shutil
 
-import cli
 import eirtest
 from eirtest import wait_replicated, wait_until
 from formats import search_indexes
@@ -58,27 +57,6 @@ class Older:
 class Valkey(Older, eirtest.TestCase):
     def program(self):
         return eirtest.peer("valkey-server")
-
-
-@eirtest.needs_release(2)
-class SecondRelease(Older, eirtest.TestCase):
-    options = {}
-
-    def program(self):
-        return eirtest.released_server(2)
-
-
-@eirtest.needs_release(5)
-class FifthRelease(Older, eirtest.TestCase):
-    def program(self):
-        return eirtest.released_server(5)
-
-    def test_a_restore_to_it_leaves_the_indexes_out(self):
-        older = self.start_server(program=self.program())
-        done = cli.eir("--cluster", "restore", older.address,
-                       os.path.join(SAMPLES, "snapshot", "dump.rdb"), text=True, status=0)
-        self.assertIn("search needs Eir 0.6 or later", done.out + done.err)
-        self.assertEqual(sorted(older.call("KEYS", "*")), ITEMS)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 """Compares sentinel-port with three of Valkey's Sentinels: replies, records and events must be the
-same. Also checks that Valkey and earlier Eir releases skip the bus extension that announces the
+same. Also checks that Valkey skips the bus extension that announces the
 port."""
 import re
 
@@ -133,22 +133,18 @@ class Compared(sentinels.TestCase):
                     for record in side.records("REPLICAS mymaster") if "PRIMARY" in record[0][2]]
         self.expect_equal(lambda: former_primary(eir), lambda: former_primary(valkey))
 
-    @eirtest.needs_release(1, 2)
-    def test_older_nodes_skip_the_extension(self):
-        programs = [eirtest.peer("valkey-server"), *map(eirtest.released_server, (1, 2))]
+    def test_valkey_skips_the_extension(self):
         node = self.start_alone(cluster_consensus="no")
         node_id = node.id
         node.call("CONFIG", "SET", "cluster-announce-hostname", "eir.example")
-        for program in programs:
-            other = self.start_server(program=program, cluster_enabled="yes",
-                                      cluster_node_timeout=500)
-            other.call("CLUSTER", "MEET", "127.0.0.1", node.port)
-            wait_until(lambda: any(row["id"] == node_id and "eir.example" in row["address"]
-                                   for row in eirtest.cluster_nodes(other.client())))
-            self.assertEqual(sentinels.ask(node, "SENTINELS", NAME), [])
-            wait_until(lambda: int(
-                other.client().cluster_info()["cluster_stats_messages_pong_received"]) > 4)
-            self.assertLess(other.log().count("unknown extension"), 4)
+        other = self.start_peer(cluster_enabled="yes", cluster_node_timeout=500)
+        other.call("CLUSTER", "MEET", "127.0.0.1", node.port)
+        wait_until(lambda: any(row["id"] == node_id and "eir.example" in row["address"]
+                               for row in eirtest.cluster_nodes(other.client())))
+        self.assertEqual(sentinels.ask(node, "SENTINELS", NAME), [])
+        wait_until(lambda: int(
+            other.client().cluster_info()["cluster_stats_messages_pong_received"]) > 4)
+        self.assertLess(other.log().count("unknown extension"), 4)
 
 
 if __name__ == "__main__":

@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 """Slot migration between Eir and Valkey, in both directions and by both methods, each primary with
-a replica of the other kind; and among nodes of release 0.1."""
+a replica of the other kind."""
 import pathlib
 
 import eirtest
 from eirtest import wait_until
-from slot_moves import (ENDS, Appender, begin, fill_types, jobs, move, read_types, reshard,
+from slot_moves import (Appender, begin, fill_types, jobs, move, read_types, reshard,
                         wait_state)
 
 
@@ -114,25 +114,6 @@ class WithValkey(Mixed):
                 me=node.id, mine=ranges[node], name="a" * 40,
                 other=other.id, foreign=ranges[other]).split())
                 for node, other in self.ways], line)
-
-
-@eirtest.needs_release(1)
-class WithTheFirstRelease(Mixed):
-    def test_it_refuses_as_a_target_and_follows_as_a_replica(self):
-        self.form(eirtest.released_server())
-        fill_types(self.ours, 1)
-        data = contents(self.ours)
-        begin(self.ours, self.theirs, 1, 1)
-        self.assertIn("The target is too old", wait_state(self.ours, *ENDS)["message"])
-        self.expect_at(self.ours, data)
-
-        successor = self.replica.pop(self.theirs)
-        self.replica[successor] = self.theirs
-        successor.call("CLUSTER", "FAILOVER")
-        wait_until(lambda: self.cluster.replicas_of(successor))
-        self.cluster.wait_ok()
-        move(self.ours, successor, 1, 1)
-        self.expect_at(successor, data)
 
 
 if __name__ == "__main__":

@@ -1,10 +1,10 @@
 """The replication stream beside Valkey's: the same commands reach a replica in the same form. What
-only Eir propagates has a form that Valkey and earlier releases apply."""
+only Eir propagates has a form that Valkey and the last release apply."""
 import re
 import socket
 
 import eirtest
-from mixed import RELEASES, VALKEY, program_of, wait_caught_up
+from mixed import RELEASED, VALKEY, program_of, wait_caught_up
 from resp_client import encode
 from writing_commands import COMMANDS, words_of
 
@@ -85,11 +85,11 @@ def group_and_lists(server):
 
 
 @eirtest.needs_peer
-@eirtest.needs_release(*range(1, len(RELEASES) + 1))
+@eirtest.needs_release
 class OursAlone(eirtest.TestCase):
     def test_other_replicas_get_consumers_delivery_counts_and_sorted_ties(self):
         primary = self.start_server(repl_diskless_sync_delay=0)
-        replicas = [self.start_server(program=program_of(kind)) for kind in (VALKEY, *RELEASES)]
+        replicas = [self.start_server(program=program_of(kind)) for kind in (VALKEY, RELEASED)]
         for replica in replicas:
             replica.call("REPLICAOF", "127.0.0.1", primary.port)
             wait_caught_up(primary, replica)

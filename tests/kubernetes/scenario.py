@@ -31,8 +31,8 @@ from certificates import Authority, context_of  # noqa: E402
 from release import CHART, Failure, Namespace, Release, progress, require, wait_for  # noqa: E402
 from resp_client import ReplyError  # noqa: E402
 
-# A git commit that has version 0.1 of the Helm chart.
-RELEASED = "9845c74f4110750c35ecf70d8be849683499f02e"
+# The git commit of the last release.
+RELEASED = "ea702338befc298e8e2038dc31ffa2f0115054ec"
 KINDS: dict[str, dict[str, object]] = {
     "store": {"tls.secret": "tls", "tls.authClients": "true", "auth.usersSecret": "users",
               "scaling.timeoutSeconds": 15},
@@ -204,7 +204,7 @@ def pending_pod(site: Site) -> None:
 
 
 def former_chart(site: Site) -> None:
-    """a release of chart 0.1 is upgraded with --reuse-values, and keeps its keys"""
+    """a release of the last chart is upgraded with --reuse-values, and keeps its keys"""
     former = site.new_release("eir-copy", {"shards": 1})
     del former.values["minReadySeconds"]
     with tempfile.TemporaryDirectory() as folder:
@@ -251,7 +251,7 @@ def scale(site: Site) -> None:
 def proxy(site: Site) -> None:
     """an upgrade turns the proxy on; each new connection works while pods are added"""
     site.upgrade(shards=3)
-    site.upgrade(**{"proxy.enabled": "true", "proxy.splitDatabases": 0, "pinnedDatabases": "1-15"})
+    site.upgrade(**{"proxy.enabled": "true", "pinnedDatabases": "1-15"})
     count = 0
 
     def push() -> str:
@@ -262,13 +262,13 @@ def proxy(site: Site) -> None:
         try:
             with site.release.login.connect(port=PROXY_PORT) as client:
                 replies = client.pipeline([
-                    ("MGET", "key:0", "key:1"), ("SELECT", 7), ("RPUSH", "waiting", count),
+                    ("GET", "key:0"), ("GET", "key:1"), ("SELECT", 7), ("RPUSH", "waiting", count),
                     ("LMOVE", "waiting", "active", "LEFT", "RIGHT"), ("LLEN", "active")])
         # A broken connection or an error reply must fail the test. wait_for would retry after those
         # exceptions, so turn them into a Failure.
         except (OSError, ReplyError) as error:
             raise Failure(f"a connection has failed: {error!r}") from error
-        require(replies == [[b"0", b"1"], "OK", 1, b"%d" % count, count], f"it got {replies}")
+        require(replies == [b"0", b"1", "OK", 1, b"%d" % count, count], f"it got {replies}")
         return site.release.obstacle()
     site.release.deploy("upgrade", {"shards": 4}, wait=False)
     wait_for(push, 180)

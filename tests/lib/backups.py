@@ -2,11 +2,14 @@
 import io
 import json
 import os
+import pathlib
+import re
 import tarfile
 from typing import Any
 
 import cli
 import eirtest
+from formats.rdb_files import crc64
 
 MANIFEST = "backup.manifest"
 
@@ -92,6 +95,13 @@ def load(case: eirtest.TestCase, files: dict[str, bytes],
             found.update(zip(keys, client.pipeline([("GET", key) for key in keys])))
         server.kill()
     return found
+
+
+def edit_manifest(path: str, pattern: bytes, replacement: bytes) -> None:
+    manifest = pathlib.Path(path, MANIFEST)
+    text = re.sub(pattern, replacement, manifest.read_bytes())
+    text = text[:text.rindex(b"end ")]
+    manifest.write_bytes(text + b"end %016x\n" % crc64(text))
 
 
 def fill(cluster: eirtest.Cluster, count: int = 60) -> dict[bytes, bytes]:

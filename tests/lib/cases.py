@@ -191,7 +191,8 @@ def choose(patterns):
 def main():
     """Runs the cases of the calling file; exits with 77 when every one was skipped."""
     order = Result.order = json.loads(os.environ.pop("EIR_ORDER", "{}"))
-    cases = choose(sys.argv[1:])[order.get("part", 0)::order.get("parts", 1)]
+    cases = [case for case in choose(sys.argv[1:]) if name_of(case) not in order.get("done", ())]
+    cases = cases[order.get("part", 0)::order.get("parts", 1)]
     deferred = [case for case in cases if order.get("defers") and has_mark(case, "eir_quiet")]
     signal.signal(signal.SIGALRM, end_case)
     thread_failures = watch_threads()

@@ -4,7 +4,7 @@ A test is a file of standard unittest cases that ends with `eirtest.main()`. Mes
   EIR_SERVER, EIR_CLI, EIR_BENCHMARK, EIR_CHECK    paths of our programs
   EIR_PEER    folder with valkey-server and valkey-cli; peer tests are skipped without it
   EIR_REDIS   folder with redis-server and redis-cli; the same
-  EIR_RELEASES    folders with the eir-server of each release, oldest first, as in PATH; the same
+  EIR_LAST_RELEASE  the folder with the eir-server of the last release; the same
 and `tools/test --loop` EIR_LOOP, the back end of the event loop that servers of ours run with.
 `tools/test --io-threads` sets EIR_IO_THREADS, their number of threads, which are always active.
 Nothing here sleeps for luck: wait_until polls a condition against a deadline.
@@ -95,21 +95,16 @@ def redis_version():
     return tuple(map(int, re.search(r" v=(\d+)\.(\d+)", words).groups()))
 
 
-def released_server(number=1):
-    """Path of the eir-server of the first release (ad034d2), the second (3ff8a21)..., or None."""
-    folders = os.environ.get("EIR_RELEASES", "").split(os.pathsep)
-    folder = folders[number - 1] if number <= len(folders) else None
-    path = folder and os.path.join(folder, "eir-server")
-    return path if path and os.access(path, os.X_OK) else None
+def released_server():
+    """Path of the eir-server of the last release, or None."""
+    path = os.path.join(os.environ.get("EIR_LAST_RELEASE", ""), "eir-server")
+    return path if os.path.isabs(path) and os.access(path, os.X_OK) else None
 
 
-def needs_release(*numbers):
-    """Decorator of a test or a class that needs these releases. It is long, because only
-    `tools/test --all` builds them."""
-    def decorate(decorated):
-        return long(unittest.skipUnless(all(map(released_server, numbers)),
-                                        "an earlier release is not built")(decorated))
-    return decorate
+def needs_release(decorated):
+    """Decorator of a test or a class that needs the last release. It is long, because only
+    `tools/test --all` builds that."""
+    return long(unittest.skipUnless(released_server(), "the last release is not built")(decorated))
 
 
 def needs_peer(decorated):
@@ -270,10 +265,7 @@ class Server:
                     "loglevel": "verbose", "enable-debug-command": "yes"}
         if os.environ.get("EIR_LOOP") and os.path.basename(self.program) == "eir-server":
             defaults["loop-backend"] = os.environ["EIR_LOOP"]
-        folder, name = os.path.split(self.program)
-        is_release = folder and folder in os.environ.get("EIR_RELEASES", "").split(os.pathsep)
-        # Release 0.1 refuses io-threads-always-active.
-        if os.environ.get("EIR_IO_THREADS") and name == "eir-server" and not is_release:
+        if os.environ.get("EIR_IO_THREADS") and os.path.basename(self.program) == "eir-server":
             defaults["io-threads"] = os.environ["EIR_IO_THREADS"]
             defaults["io-threads-always-active"] = "yes"
         words = []

@@ -1,11 +1,13 @@
-"""Adds up what tools/test has left in its logs: summary.py [--allowed-skips FILE] BUILD_FOLDER...
+"""Adds up what tools/test has left in its logs: summary.py [OPTION]... BUILD_FOLDER...
 
 A meson test is a program with several cases in it: where its output says how many there were
 (Check, unittest), those are counted, else the program counts as one. Prints a line for each suite,
 the ten slowest tests, why tests were skipped and how to get them, those that passed only when they
-were repeated, and, last, "N passed, N failed, N skipped".
+were repeated, the expected failures, and, last, "N passed, N failed, N skipped". An expected
+failure counts as none of these three.
 Exits with 1 when anything failed or nothing ran.
-With --allowed-skips, a skipped test or case that FILE does not list counts as failed.
+With --allowed-skips FILE, a skipped test or case that FILE does not list counts as failed.
+With --flaky-fails, so does one that ran out of time and passed alone.
 """
 import argparse
 import collections
@@ -23,7 +25,7 @@ REMEDIES = [
     ("exporter", "install the package prometheus-redis-exporter"),
     (r"\bRedis\b", "put micromamba on the PATH, or name a directory with Redis 8.8 in EIR_REDIS"),
     ("Valkey|EIR_FRAMEWORKS|EIR_SENTINEL", "run as root, with access to Debian's packages"),
-    ("earlier release", "run `tools/test --all` in a clone with the whole history"),
+    ("last release", "run `tools/test --all` in a clone with the whole history"),
     ("history|git does not know", "use a clone with the whole history"),
     ("helm|actionlint|RedisVL", "put micromamba on the PATH, and " + INSTALL),
     ("installed|missing|debhelper|flake8|there is no|filters", INSTALL),
@@ -59,6 +61,12 @@ def count_unittest(text):
     return [ran - failed - counts["skipped"], failed, counts["skipped"]]
 
 
+def expected_failure(entry):
+    """The violation that tests/sim/known_failure.py has found as expected, or None."""
+    found = re.search(r"^Failed as expected: (.*)\n\Z", entry.get("stdout", ""), re.M)
+    return found[1] if found and entry["result"] == "OK" else None
+
+
 def count(entry):
     """[passed, failed, skipped] of one meson test."""
     text = entry.get("stdout", "") + "\n" + entry.get("stderr", "")
@@ -66,9 +74,11 @@ def count(entry):
     result = entry["result"]
     if result == "LATE":  # its repetition counts
         return [0, 0, 0]
+    if expected_failure(entry):
+        return [0, 0, 0]
     if result in ("SKIP", "IGNORED"):
         return [0, 0, max(1, counts[SKIPPED] if counts else 0)]
-    if result in ("OK", "EXPECTEDFAIL"):
+    if result == "OK":
         return counts if counts and counts[FAILED] == 0 else [1, 0, 0]
     counts = counts or [0, 0, 0]
     counts[FAILED] = max(counts[FAILED], 1)
@@ -131,10 +141,10 @@ def explain_skips(messages):
     return lines
 
 
-def summarize(folders, allowed_skips=None):
+def summarize(folders, allowed_skips=None, flaky_fails=False):
     """(lines to print, exit status)"""
     total, suites, broken = [0, 0, 0], {}, []
-    flaky, times, skips = [], [], []
+    flaky, expected, times, skips = [], [], [], []
     for folder in folders:
         for entry in read(folder):
             counts = count(entry)
@@ -142,6 +152,11 @@ def summarize(folders, allowed_skips=None):
                 broken.append("%s (%s) in %s" % (entry["name"], entry["result"], folder))
             elif entry.get("is_repetition"):
                 flaky.append("%s in %s" % (entry["name"], folder))
+                if flaky_fails:
+                    counts = [0, 1, 0]
+                    broken.append("%s (flaky) in %s" % (entry["name"], folder))
+            if violation := expected_failure(entry):
+                expected.append("%s in %s: %s" % (entry["name"], folder, violation))
             times.append((entry.get("duration", 0), entry["name"].partition(" / ")[2]))
             skips += [message for _, message in skips_of(entry)]
             if allowed_skips is not None:
@@ -158,18 +173,22 @@ def summarize(folders, allowed_skips=None):
     lines += explain_skips(skips)
     lines += ["%-12s %d passed, %d failed, %d skipped" % (name, *counts)
               for name, counts in sorted(suites.items())]
+    if expected:
+        lines.append("%d failed as expected:" % len(expected))
+        lines += ["    " + line for line in expected]
     lines += ["flaky: %s ran out of time, and passed alone" % line for line in flaky]
     lines += ["failed: %s" % line for line in broken]
     lines.append("%d passed, %d failed, %d skipped" % tuple(total))
-    return lines, 1 if total[FAILED] or not total[PASSED] else 0
+    return lines, 1 if total[FAILED] or not (total[PASSED] or expected) else 0
 
 
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--allowed-skips", type=read_allowed_skips, metavar="FILE")
+    parser.add_argument("--flaky-fails", action="store_true")
     parser.add_argument("folders", nargs="*")
     options = parser.parse_args()
-    lines, status = summarize(options.folders, options.allowed_skips)
+    lines, status = summarize(options.folders, options.allowed_skips, options.flaky_fails)
     print("\n" + "\n".join(lines))
     return status
 

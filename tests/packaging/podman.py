@@ -230,10 +230,12 @@ class Published(unittest.TestCase):
                          "eir-cli %s\n" % VERSION)
 
     def test_helm_pulls_the_chart_whose_default_is_the_published_image(self):
-        chart, = {re.findall(r"oci://\S+", block(page, "helm install"))[0]
-                  for page in ("README.md", "docs/install.md", "docs/kubernetes.md")}
+        (chart, version), = {
+            re.findall(r"(oci://\S+) (?:--version |version=)(\S+)", block(page, "helm install"))[0]
+            for page in ("README.md", "docs/install.md", "docs/kubernetes.md")}
+        words = ["--version", version]
         self.assertIn("Secret/eir-generated-auth", helm_chart.objects_of(
-            helm_chart.helm_in_cluster({"image": {}, "auth": {}}, chart=chart)))
+            helm_chart.helm_in_cluster({"image": {}, "auth": {}}, words=words, chart=chart)))
         digest = "sha256:" + "0" * 64
         for image, shared, wanted in (
                 ({}, {}, "%s:%s" % (REPOSITORY, VERSION)),
@@ -241,7 +243,8 @@ class Published(unittest.TestCase):
                 ({"tag": "1"}, {"imageRegistry": "a.io"}, "a.io/owner/eir:1"),
                 ({"repository": "a.io/eir"}, {}, "a.io/eir:" + VERSION),
                 ({"repository": "eir", "tag": "1"}, {}, "eir:1")):
-            done = helm_chart.helm(["template", "eir"], {"image": image, "global": shared}, chart)
+            done = helm_chart.helm(["template", "eir", *words], {"image": image, "global": shared},
+                                   chart)
             pods = helm_chart.pods_of(helm_chart.objects_of(done))
             self.assertEqual({pod["spec"]["containers"][0]["image"] for pod in pods.values()},
                              {wanted})

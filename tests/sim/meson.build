@@ -104,7 +104,7 @@ foreach plant : [['election-late', 'service-in-time'], ['rank-ignored', 'best-re
 endforeach
 
 test('sim/plant-hand-over-without-commit', sim_program,
-  args: ['--consensus', '--only', 'disks-stall', '--histories', '1000', '--plant',
+  args: ['--consensus', '--only', 'disks-stall', '--seed', '218', '--histories', '1000', '--plant',
          'hand-over-without-commit'],
   suite: ['sim', 'plants', 'long'], timeout: 300)
 
@@ -143,11 +143,11 @@ endforeach
 witnessed = ['--primaries', '1', '--replicas', '1', '--witnesses', '1']
 foreach plant : [
   ['failed-primary-awaited', '--seed', '33', witnessed],
-  ['stop-is-failure', '--seed', '100', '--primaries', '1', '--replicas', '2'],
+  ['stop-is-failure', '--seed', '376', '--primaries', '1', '--replicas', '2'],
   ['stopped-voter-crashed', '--seed', '162', '--primaries', '2', '--replicas', '1'],
   ['age-not-counted', '--seed', '105', witnessed],
   ['age-by-own-clock', '--seed', '155', '--primaries', '1', '--replicas', '2'],
-  ['crashing-load-awaited', '--seed', '182', '--primaries', '1', '--replicas', '2'],
+  ['crashing-load-awaited', '--seed', '269', '--primaries', '1', '--replicas', '2'],
 ]
   test('sim/plant-' + plant[0], sim_program,
     args: ['--outage', '--consensus', '--timeout', '2000', '--silence', '1000', '--histories',

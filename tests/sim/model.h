@@ -275,6 +275,7 @@ struct sim {
     uint64_t event_count;
     uint64_t second_events; /* of the current second */
     uint64_t digest;
+    uint64_t outdated; /* see sim_set_outdated */
     struct queue queue;
     struct sim_node *nodes; /* owned */
     uint32_t node_count;

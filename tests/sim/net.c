@@ -144,6 +144,11 @@ static struct sim_link *net_use(struct sim_link *link)
     return link;
 }
 
+static bool is_outdated(const struct sim *sim, unsigned who)
+{
+    return who < 64 && (sim->outdated >> who & 1);
+}
+
 void net_send(struct sim *sim, struct sim_node *node, link_number number,
               struct cluster_message *message)
 {
@@ -159,6 +164,12 @@ void net_send(struct sim *sim, struct sim_node *node, link_number number,
         sim->bus_bytes += sim->text.size;
     }
     check_sent(sim, node, &sim->nodes[link->ends[1 - side].node], message);
+    if (is_outdated(sim, node->index) && !is_outdated(sim, link->ends[1 - side].node)) {
+        struct cluster_message *shared = message;
+        message = message_clone(shared);
+        message_destroy(shared);
+        message->eir.release = 0;
+    }
     net_post(sim, link, 1 - side, PACKET_MESSAGE, message);
 }
 

@@ -281,13 +281,6 @@ static void node_note(struct sim *sim, struct sim_node *node, const struct event
 static void node_send(struct sim *sim, struct sim_node *node, struct cluster_effect *effect)
 {
     struct cluster_message *message = effect->message;
-    if (node->index < 64 && sim->options.earlier >> node->index & 1) {
-        struct group_message read;
-        if (message->type == MESSAGE_GROUP && !group_message_read(message->payload, &read) &&
-            read.type >= GROUP_TENURE_ASK)
-            return;
-        message->eir.capabilities &= (uint16_t)~EIR_CAN_AGE;
-    }
     effect->message = NULL;
     net_send(sim, node, effect->link, message);
 }

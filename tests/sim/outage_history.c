@@ -68,7 +68,7 @@ void outage_history_draw(struct history *history)
         options->always_sync = UINT64_MAX;
     if ((prng_chance(&prng, 1, 8) || options->draws_copies) && options->has_consensus)
         options->sync_copies = MIN(options->replicas + 1, 2u);
-    if (prng_chance(&prng, 1, 8)) options->earlier = prng_next(&prng);
+    if (prng_chance(&prng, 1, 8)) (void)prng_next(&prng); /* so that pinned seeds stay the same */
     options->poll_ms = 200;
     if (prng_chance(&prng, 1, 4)) draw_earlier_faults(history, &prng);
 }
@@ -200,8 +200,7 @@ struct outage_counts outage_history_play(const struct history *history, struct s
                       .keeps_files = options->keeps_files,
                       .has_aof = options->has_aof,
                       .syncs_every_write = options->syncs_every_write,
-                      .can_load_for_ever = true,
-                      .earlier = (uint32_t)sim->options.earlier & ((1u << sim->node_count) - 1) },
+                      .can_load_for_ever = true },
         .context = sim,
         .run = run,
         .look = look,

@@ -67,7 +67,6 @@ struct sim_options {
     time_ms start_spread_ms; /* processes start one by one within this time */
     time_ms lookups_fail_ms; /* so long after the start, see sim_fail_lookups */
     unsigned classic;        /* so many of the nodes, from the end, behave as Valkey does */
-    uint64_t earlier;        /* a bit for each node that shows only the capabilities of 0.4 */
     bool no_writes;          /* huge worlds: nobody writes and data never changes */
     bool keeps_no_disk;      /* huge worlds: SAVE is counted but its text is not kept */
     bool drifts;             /* clocks run up to 5 % fast or slow */
@@ -118,6 +117,8 @@ void sim_lose_store(struct sim *sim, sim_who who, bool is_damaged); /* while it 
 void sim_restart_as(struct sim *sim, sim_who who, bool is_valkey);  /* with its data */
 
 enum sim_roll { ROLL_NONE, ROLL_RESTART, ROLL_DOWNGRADE, ROLL_DOWN_AND_UP, ROLL_COUNT };
+/* The nodes of this set pass for a release that is too old with the others, and accept all. */
+void sim_set_outdated(struct sim *sim, uint64_t nodes);
 void sim_roll(struct sim *sim, enum sim_roll roll); /* all members, one after the other */
 
 /* --- operators --- */

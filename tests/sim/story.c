@@ -85,6 +85,13 @@ void sim_restart_as(struct sim *sim, sim_who who, bool is_valkey)
     sim_restart(sim, who, RESTART_WITH_DATA);
 }
 
+void sim_set_outdated(struct sim *sim, uint64_t nodes)
+{
+    sim->outdated = nodes;
+    /* A refused process listens and never answers, which hides the crash of the one before it. */
+    sim->group.death_is_evident = false;
+}
+
 void sim_freeze(struct sim *sim, sim_who who, time_ms duration_ms)
 {
     node_freeze(sim, sim_node(sim, who), duration_ms);

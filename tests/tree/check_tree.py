@@ -22,26 +22,28 @@ LAYERS: dict[str, list[str]] = {
     "base": [],
     "os": ["base"],
     "resp": ["base"],
+    "index_format": ["base"],
     "types": ["base"],
-    "cluster": ["base"],
+    "cluster": ["index_format", "base"],
     "config": ["base"],
     "repl": ["resp", "base"],
     "keyspace": ["types", "base"],
-    "search": ["keyspace", "types", "base"],
-    "persist": ["keyspace", "types", "resp", "base"],
+    "search": ["keyspace", "types", "index_format", "base"],
+    "persist": ["keyspace", "types", "index_format", "resp", "base"],
     "engine": ["keyspace", "types", "resp", "base"],
     "script": ["engine", "persist", "keyspace", "types", "resp", "base"],
     "commands": ["engine", "persist", "keyspace", "types", "resp", "base"],
     "node": ["commands", "script", "engine", "persist", "search", "keyspace", "repl", "cluster",
-             "config", "types", "resp", "base"],
+             "config", "types", "index_format", "resp", "base"],
     "admin": ["node", "commands", "script", "engine", "persist", "search", "keyspace", "repl",
-              "cluster", "config", "types", "resp", "base"],
+              "cluster", "config", "types", "index_format", "resp", "base"],
     "server": ["admin", "node", "config", "os", "base"],
     "main": ["server", "admin", "node", "config", "os", "base"],
     "tools": ["resp", "os", "base"],
-    "tools/backup": ["persist", "keyspace", "types", "resp", "os", "base"],
-    "tools/check": ["persist", "search", "cluster", "keyspace", "types", "resp", "os", "base"],
-    "tools/cluster": ["persist", "resp", "os", "base"],
+    "tools/backup": ["persist", "keyspace", "types", "index_format", "resp", "os", "base"],
+    "tools/check": ["persist", "search", "cluster", "keyspace", "types", "index_format", "resp",
+                    "os", "base"],
+    "tools/cluster": ["persist", "index_format", "resp", "os", "base"],
     "tools/reference": ["config", "base"],
 }
 
@@ -685,8 +687,27 @@ def check_failover_rules(tree: Tree) -> Iterator[Problem]:
             yield Problem(path, 1, "%d %s, the limit is %d" % (count, what, limit))
 
 
+# --- What the simulators let pass ---
+
+EXEMPTIONS = "tests/sim/exemptions.def"
+# A failing seed is first a fault of the product. Lower this limit when a row goes; never raise it.
+EXEMPTIONS_MAX = 100
+
+
+def exemption_count(tree: Tree) -> int:
+    table = tree.by_path.get(EXEMPTIONS)
+    return len(re.findall(r"\b(?:CITED|REASONED)\s*\(", table.code)) if table else 0
+
+
+def check_exemptions(tree: Tree) -> Iterator[Problem]:
+    count = exemption_count(tree)
+    if count > EXEMPTIONS_MAX:
+        yield Problem(EXEMPTIONS, 1, "%d exemptions, the limit is %d" % (count, EXEMPTIONS_MAX))
+
+
 CHECKS = [check_layers, check_sublayers, check_circles, check_sizes, check_doors, check_globals,
-          check_struct_names, check_purposes, check_tour, check_design, check_failover_rules]
+          check_struct_names, check_purposes, check_tour, check_design, check_failover_rules,
+          check_exemptions]
 
 
 def check(root):

@@ -38,7 +38,8 @@ foreach name, run : {
   'shellcheck': ['linters', 'shellcheck'],
   'actionlint': [['long', 'linters'], 'actionlint'],
   'mypy': [['long', 'linters'], 'mypy'],
-  'clang-tidy': [['long', 'linters'], 'clang-tidy'],
+  # The analyzer also runs these checks, on all that has changed since a full run has passed them.
+  'clang-tidy': ['long', 'clang-tidy'],
   'analyzer': [['long', 'linters'], 'analyzer'],
   'analyzer-everywhere': ['soak', ['--everywhere', 'analyzer']],
 }

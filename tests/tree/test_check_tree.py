@@ -48,10 +48,17 @@ class Rules(unittest.TestCase):
         self.expect(files(obstacles=1), "reasons why a replica does not stand")
         self.expect(files(inputs=1), "inputs of recovery_decide")
 
-    def test_the_limits_of_those_rules_leave_no_room_for_another(self):
+    def test_the_exemptions_of_the_simulators_have_a_limit(self):
+        rows = "/* CITED(name) */\n" + 'CITED(A, WIDE, "a", "b")\n' * check_tree.EXEMPTIONS_MAX
+        self.expect_none({check_tree.EXEMPTIONS: rows})
+        self.expect({check_tree.EXEMPTIONS: rows + 'REASONED(B, DEEP, "c")\n'}, "exemptions")
+
+    def test_those_limits_leave_no_room_for_another(self):
         root = os.path.join(os.path.dirname(os.path.abspath(check_tree.__file__)), "..", "..")
-        for _, what, count, limit in check_tree.failover_counts(check_tree.Tree(root)):
+        tree = check_tree.Tree(root)
+        for _, what, count, limit in check_tree.failover_counts(tree):
             self.assertEqual(count, limit, what)
+        self.assertEqual(check_tree.exemption_count(tree), check_tree.EXEMPTIONS_MAX)
 
     def test_an_arrow_that_points_up_is_a_breach(self):
         files = {"src/base/a.h": OPENING, "src/resp/b.h": OPENING + '#include "base/a.h"\n'}

@@ -1,6 +1,7 @@
 """The counting of test results, checked: a failure must never be counted away."""
 import json
 import os
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -35,14 +36,14 @@ class Summary(unittest.TestCase):
         for result in ("FAIL", "TIMEOUT", "ERROR", "INTERRUPT", "UNEXPECTEDPASS"):
             self.assertEqual(self.count(result, CHECK % (100, 7, 0, 0))[summary.FAILED], 1)
 
-    def summarize(self, entries, allowed_skips=None):
+    def summarize(self, entries, allowed_skips=None, flaky_fails=False):
         with tempfile.TemporaryDirectory() as folder:
             if entries is not None:
                 os.mkdir(os.path.join(folder, "meson-logs"))
                 with open(os.path.join(folder, "meson-logs", "testlog.json"), "w",
                           encoding="utf-8") as log:
                     log.writelines(json.dumps(entry) + "\n" for entry in entries)
-            return summary.summarize([folder], allowed_skips)
+            return summary.summarize([folder], allowed_skips, flaky_fails)
 
     def test_the_last_line_and_the_status_tell_the_whole(self):
         good = {"name": "eir:unit / a", "result": "OK", "stdout": CHECK % (100, 7, 0, 0)}
@@ -52,6 +53,34 @@ class Summary(unittest.TestCase):
         lines, status = self.summarize([good, bad])
         self.assertEqual((lines[-1], status), ("7 passed, 1 failed, 0 skipped", 1))
         self.assertTrue(any("eir:sim / b (FAIL)" in line for line in lines))
+
+    def test_a_test_that_passed_only_alone_is_named_and_fails_on_request(self):
+        late = {"name": "sim / a", "result": "LATE", "stdout": ""}
+        alone = {"name": "sim / a", "result": "OK", "stdout": "", "is_repetition": True}
+        for fails, last in (0, "1 passed, 0 failed"), (1, "0 passed, 1 failed"):
+            lines, status = self.summarize([late, alone], flaky_fails=fails)
+            self.assertEqual((lines[-1], status), (last + ", 0 skipped", fails))
+            self.assertTrue(any(line.startswith("flaky: sim / a") for line in lines))
+
+    def summarize_known_failure(self, simulator):
+        script = os.path.join(os.path.dirname(summary.__file__), "..", "sim", "known_failure.py")
+        done = subprocess.run([sys.executable, script, "progress: stuck", "sh", "-c", simulator],
+                              stdout=subprocess.PIPE, text=True, check=False)
+        return self.summarize([{"name": "sim / good", "result": "OK"},
+                               {"name": "sim / known", "stdout": done.stdout,
+                                "result": "FAIL" if done.returncode else "OK"}])
+
+    def test_an_expected_failure_is_counted_apart_with_its_violation(self):
+        lines, status = self.summarize_known_failure("echo seed 1: progress: stuck; exit 1")
+        self.assertEqual((lines[-3], lines[-1], status),
+                         ("1 failed as expected:", "1 passed, 0 failed, 0 skipped", 0))
+        self.assertRegex(lines[-2], "sim / known .*: progress: stuck$")
+
+    def test_a_known_failure_that_passes_or_fails_otherwise_fails_the_run(self):
+        for simulator in ("true", "echo progress: stuck", "echo one-chain: forked; exit 1",
+                          "echo progress: stuck; exit 2", "echo progress: stuck; kill -KILL $$"):
+            lines, status = self.summarize_known_failure(simulator)
+            self.assertEqual((lines[-1], status), ("1 passed, 1 failed, 0 skipped", 1), simulator)
 
     def test_a_skip_that_is_not_listed_is_a_failure(self):
         def last_line(stdout, *allowed):

@@ -164,6 +164,16 @@ class Runs(unittest.TestCase):
         eirtest.wait_until(lambda: all(eirtest.is_dead(int(pid)) for pid in self.notes()[::2]))
         self.assertFalse(os.path.exists(self.notes()[1]))
 
+    def test_what_has_run_in_an_earlier_step_is_left_out(self):
+        self.add_cases("def test_a(self): note('a')", "def test_ab(self): note('ab')")
+        self.add_cases("def test_a(self): note('only')")
+        self.add_program("note('first')")
+        self.add_program("note('second')")
+        earlier = str(self.build / "earlier")
+        self.expect("--results", earlier, "up_0:test_a", "up_1", "up_2", passed=3)
+        self.expect("--after", earlier, passed=2)
+        self.assertCountEqual(self.notes(), ["a", "ab", "only", "first", "second"])
+
     def test_the_parts_of_a_file_have_each_case_once(self):
         self.add_cases(*("def test_%s(self): note('%s')" % (name, name) for name in "abcde"))
         self.rows[0]["name"] = max((seconds, name) for (depth, name), seconds

@@ -5,7 +5,7 @@ toy_net = static_library('toy_net', 'cluster/toy_net.c',
 toy_net_dep = declare_dependency(link_with: toy_net, dependencies: hooks_deps['cluster'])
 unit_directories = {
   'admin': [admin_dep],
-  'base': [base_dep],
+  'base': [index_format_dep, base_dep],
   'cluster': [toy_net_dep],
   'commands': [commands_dep, script_dep],
   'config': [config_dep],
@@ -19,7 +19,8 @@ unit_directories = {
   'script': [interpreter_dep],
   'search': [search_dep],
   'server': [server_dep],
-  'tools': [backup_read_dep, benchmark_dep, cluster_plan_dep, local_input_dep, tool_input_dep],
+  'tools': [backup_read_dep, benchmark_dep, cli_options_dep, cluster_plan_dep, local_input_dep,
+    tool_input_dep],
   'types': [types_dep],
 }
 

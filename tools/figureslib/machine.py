@@ -72,7 +72,8 @@ def _revision() -> str:
 
 
 def _version(side: str) -> str:
-    return output_of(program(side), "--version").partition(" v=")[2].split()[0]
+    line = output_of(program(side), "--version")
+    return line.partition(" eir_version=" if line.startswith("Eir") else " v=")[2].split()[0]
 
 
 def _hardware() -> str:

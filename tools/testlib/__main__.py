@@ -25,7 +25,9 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--io-threads", type=int)
     parser.add_argument("--jobs", type=int)
     parser.add_argument("--except", action="append", default=[], dest="left_out")
+    parser.add_argument("--after")
     parser.add_argument("--list", action="store_true")
+    parser.add_argument("--targets", action="store_true")  # .ci/run builds these ahead
     parser.add_argument("--record", action="store_true")
     parser.add_argument("--results")
     parser.add_argument("--server")  # tools/builds tests the eir-server of another build
@@ -36,6 +38,8 @@ def parse() -> argparse.Namespace:
         # Run several tests per CPU core: a test's cluster takes about a tenth of a core, and twice
         # that under sanitizers.
         options.jobs = min((3 if catalog.is_sanitized(options.build) else 6) * schedule.CORES, 24)
+    if options.after and options.record:
+        parser.error("--record needs whole tests, so it does not go with --after")
     if options.jobs < 1:
         parser.error("--jobs must be at least 1")
     if options.io_threads is not None and options.io_threads < 1:
@@ -66,8 +70,10 @@ def plan(known: list[Test], options: argparse.Namespace) -> list[Test]:
         # five times slower, and cover the same code.
         tests = ([test for test in tests if test.waits]
                  + [test for test in at_depth("usual") if not test.waits])
+    if options.after:
+        tests = catalog.not_yet_run(tests, options.after)
     if not tests:
-        raise UsageError("--except leaves no test")
+        raise UsageError("--except and --after leave no test")
     if options.quick:
         tests = quick_ones(tests)
     if not tests:
@@ -99,6 +105,9 @@ def main() -> int:
         return 2
     if options.list:
         print("\n".join(sorted(test.title for test in tests)))
+        return 0
+    if options.targets:
+        print("\n".join(sorted({target for test in tests for target in test.targets})))
         return 0
     results = options.results or options.build
     path = os.path.join(results, "meson-logs", "testlog.json")

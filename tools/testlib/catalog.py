@@ -30,6 +30,7 @@ class Test:
     targets: tuple[str, ...] = ()  # the ninja targets to build for the test
     has_cases: bool = False  # the test has cases, which it runs by tests/lib/cases.py
     cases: tuple[str, ...] = ()  # patterns of cases to run; empty: all at the chosen test depth
+    cases_done: tuple[str, ...] = ()  # the names of cases to leave out, since they have run
     part: int = 0
     parts: int = 1
     variant: str = ""
@@ -145,3 +146,13 @@ def choose(tests: list[Test], words: list[str], depth: str,
         chosen.update({test.title: test for test in found})
     return [test for test in (chosen.values() if words else within_depth(tests))
             if test.name not in unwanted]
+
+
+def not_yet_run(tests: list[Test], results: str) -> list[Test]:
+    """Leaves out the programs and the cases that have a result in the log of an earlier run."""
+    path = os.path.join(results, "meson-logs", "testlog.json")
+    done: dict[str, list[str]] = {}
+    for entry in map(json.loads, text_of(path).splitlines() if os.path.exists(path) else ()):
+        done.setdefault(entry["test"], []).extend(entry["cases"])
+    return [dataclasses.replace(test, cases_done=tuple(done.get(test.name, ())))
+            for test in tests if test.has_cases or test.name not in done]

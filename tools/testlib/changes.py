@@ -45,6 +45,7 @@ GROUPS = {
         paths=("packaging", "deps", "meson.build", "meson_options.txt", ".dockerignore",
                "valkey.conf", "src/tools/local", "tools/image", "tools/package", "tools/prepare",
                "tools/programs", "tools/release", "tools/slim-image", "tests/packaging",
+               "tools/image_archive.py",
                "tests/lib/hosts", "tests/lib/web", "tests/data/released/chart", "LICENSE",
                "docs/kubernetes.md", "docs/troubleshooting.md", "docs/reference/metrics.md"),
         tests=("tests/integration/packaging",), builds=("package", "configure")),

@@ -64,7 +64,7 @@ def environment_of(test: Test, build: str, directory: str, defers: bool) -> dict
     if test.has_cases:
         environment["EIR_ORDER"] = json.dumps({
             "part": test.part, "parts": test.parts, "seconds": test.seconds_max, "defers": defers,
-            "report": directory + "/report"})
+            "done": test.cases_done, "report": directory + "/report"})
     return environment
 
 

@@ -52,7 +52,7 @@ class Schedule:
         seconds = outcome.seconds if test.waits else outcome.cpu_seconds
         if not test.cases and not is_repetition:
             self.measured[durations.key_of(test)] += seconds
-        print(json.dumps({"name": "%s / %s" % (test.suites[0], test.title),
+        print(json.dumps({"name": "%s / %s" % (test.suites[0], test.title), "test": test.name,
                           "result": outcome.result, "duration": seconds,
                           "cpu": outcome.cpu_seconds, "cases": outcome.report.get("seconds", {}),
                           "is_repetition": is_repetition, "stdout": outcome.output}),

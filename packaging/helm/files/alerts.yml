@@ -60,7 +60,7 @@ groups:
           summary: "No node of {{ $labels.job }} reaches a majority of the voters"
           runbook_url: file:///usr/share/doc/eir/docs/troubleshooting.md#there-is-no-quorum
 
-      # A primary refuses requests, or all members say that slots are refused (before 0.4: failed);
+      # A primary refuses requests, or all members say that slots are refused;
       # and no other has taken over.
       - alert: EirSlotsNotServed
         expr: |
@@ -309,6 +309,26 @@ groups:
         annotations:
           summary: "The last backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old"
           runbook_url: file:///usr/share/doc/eir/docs/troubleshooting.md#the-last-backup-is-too-old
+
+  # The label `index` is absent unless the scraper may read the index; see docs/monitoring.md.
+  - name: eir-search
+    rules:
+      - alert: EirIndexPaused
+        expr: eir_search_index_paused == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.instance }} lacks the memory to build index {{ $labels.index }}{{ $labels.number }} in {{ $labels.db }}"
+          runbook_url: file:///usr/share/doc/eir/docs/troubleshooting.md#a-search-index-is-incomplete
+
+      # Each start of a node rejects the old bad keys once more, so only a lasting rise counts.
+      - alert: EirIndexRejectsKeys
+        expr: increase(eir_search_index_failures_total[10m]) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.instance }} keeps leaving keys out of index {{ $labels.index }}{{ $labels.number }} in {{ $labels.db }}"
+          runbook_url: file:///usr/share/doc/eir/docs/troubleshooting.md#a-search-index-is-incomplete
 
   - name: eir-certificates
     rules:

@@ -9,9 +9,7 @@ check_config() {
         set -- --tls-cluster yes --tls-replication yes --tls-cert-file "$TLS/tls.crt" \
             --tls-key-file "$TLS/tls.key" --tls-ca-cert-file "$TLS/ca.crt"
     fi
-    if ! eir-server --help 2>&1 | grep -q -e --check-config; then
-        echo "This image cannot check a configuration"
-    elif ! eir-server "$CONFIG" "$@" --check-config; then
+    if ! eir-server "$CONFIG" "$@" --check-config; then
         fail "No pod would start with these values of config, so none is changed."
     fi
 }

@@ -3,6 +3,11 @@
 # follow this one ask the cluster.
 set -eu
 
+# Prints the passwords in a file, without byte order marks, carriage returns and blank lines.
+passwords() {
+    tr '\r' '\n' < "$1" | sed "s/^$(printf '\357\273\277')//" | grep '[^[:space:]]'
+}
+
 # With `limit` set, it ends after so many seconds.
 cli() {
     if [ -d /secrets/tls ]; then
@@ -11,7 +16,7 @@ cli() {
     set -- eir-cli "$@"
     [ -z "${limit:-}" ] || set -- timeout "$limit" "$@"
     if [ -f /secrets/auth/password ]; then
-        VALKEYCLI_AUTH=$(grep -m 1 . /secrets/auth/password) "$@"
+        VALKEYCLI_AUTH=$(passwords /secrets/auth/password | head -n 1) "$@"
     else
         "$@"
     fi

@@ -17,13 +17,6 @@ if [ -f "$mark" ]; then
 fi
 
 check_backup
-# eir-cli finds the newest, and refuses it if it has lost half the keys. That of 0.3 does neither.
-if ! eir-cli --cluster help 2>&1 | grep -q '^ *restore .*tar file'; then
-    # The names are times, so the last is the newest.
-    for manifest in "$BACKUP"/*/backup.manifest; do
-        if [ -f "$manifest" ]; then BACKUP=${manifest%/*}; fi
-    done
-fi
 
 for pod in $PODS; do
     until info "$pod.$DOMAIN" | grep -q '^cluster_state:ok'; do sleep 1; done

@@ -3,8 +3,13 @@
 set -eu
 umask 0077
 
+# Prints the passwords in a file, without byte order marks, carriage returns and blank lines.
+passwords() {
+    tr '\r' '\n' < "$1" | sed "s/^$(printf '\357\273\277')//" | grep '[^[:space:]]'
+}
+
 for key in password cluster-secret; do
-    if [ "${HAS_PASSWORD:-yes}" = yes ] && ! grep -q . "/secrets/auth/$key"; then
+    if [ "${HAS_PASSWORD:-yes}" = yes ] && ! passwords "/secrets/auth/$key" > /dev/null; then
         echo "The key $key of the Secret is empty" >&2
         exit 1
     fi
@@ -15,7 +20,7 @@ done
 {
     printf 'user default on'
     if [ "${HAS_PASSWORD:-yes}" = yes ]; then
-        grep . /secrets/auth/password | while IFS= read -r password; do
+        passwords /secrets/auth/password | while IFS= read -r password; do
             printf ' #%s' "$(printf %s "$password" | sha256sum | cut -d ' ' -f 1)"
         done
     else
@@ -27,7 +32,7 @@ done
 
 # The password goes into a file, because every process of the host can read a command line.
 if [ -d /secrets/standby ]; then
-    grep -m 1 . /secrets/standby/password | sed 's/["\\]/\\&/g; s/.*/standby-auth "&"/' > /run/eir/standby.conf
+    passwords /secrets/standby/password | sed 's/["\\]/\\&/g; s/.*/standby-auth "&"/; q' > /run/eir/standby.conf
     set -- "$@" --include /run/eir/standby.conf
 fi
 
@@ -40,8 +45,6 @@ if grep -qs '^vars .* eir-membership removed' /data/node/nodes.conf; then
 fi
 mkdir -p /data/node
 
-# Pods of chart 0.1 run this script too, until the rollout reaches them. They have no CONFIG.
-[ -n "${CONFIG:-}" ] || CONFIG=/etc/eir/eir.conf
 exec eir-server "$CONFIG" \
     --cluster-member-name "$POD_NAME" \
     --cluster-announce-hostname "$POD_NAME.$DOMAIN" \

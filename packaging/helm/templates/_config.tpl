@@ -28,7 +28,7 @@ tls-auth-clients {{ ternary "yes" "no" .Values.tls.authClients }}
 tls-replication yes
 tls-cluster yes
 {{- with .Values.standby }}
-{{- /* auto waits for a login, because an image before 0.5 does not know the option. */}}
+{{- /* auto waits for a login, without which there is no link. */}}
 {{- if or (eq (toString .tls) "true") (and (include "eir.isOn" .tls) (or .user .secret .password)) }}
 standby-tls yes
 {{- end }}

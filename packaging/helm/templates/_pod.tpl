@@ -43,7 +43,7 @@ spec:
       {{- include "eir.container" . | nindent 6 }}
       command: [sh, /etc/eir/start]
       {{- $args := ternary (list "--cluster-voter-only" "yes") (list) (eq $set.role "witness") }}
-      {{- /* Not in eir.conf, which pods of chart 0.1 read too, without this mount. */}}
+      {{- /* Not in eir.conf, which the hook checks too, without this mount. */}}
       {{- if $secretConfig }}
       {{- $args = concat $args (list "--include" "/secrets/options/secret.conf") }}
       {{- end }}

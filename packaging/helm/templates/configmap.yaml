@@ -6,9 +6,6 @@ metadata:
   annotations:
     eir/fixed: {{ include "eir.fixed" . | quote }}
 data:
-  # Only pods of chart 0.1 read this copy, until the rollout reaches them.
-  eir.conf: |
-    {{- include "eir.config" . | nindent 4 }}
   shape.conf: |
     cluster-shards {{ int .Values.shards }}
     cluster-replicas-per-shard {{ int .Values.replicas }}

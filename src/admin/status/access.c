@@ -1,12 +1,13 @@
 /* The access rule of the status page.
  *
- * The HTTP port has no TLS, so the page takes no password. If the node has a password or protected
- * mode, the page is shown only to this machine instead. A loopback connection does not prove that:
- * a web site can make its own name resolve to 127.0.0.1 (DNS rebinding), and an HTTP proxy on this
- * machine forwards remote requests. The Host header reveals DNS rebinding. A proxy may rewrite
- * Host, but most add other headers that reveal them. */
+ * The HTTP port has no TLS, so no password admits to the page. If the node has a password or
+ * protected mode, the page is shown only to this machine instead. A loopback connection does not
+ * prove that: a web site can make its own name resolve to 127.0.0.1 (DNS rebinding), and an HTTP
+ * proxy on this machine forwards remote requests. The Host header reveals DNS rebinding. A proxy
+ * may rewrite Host, but most add other headers that reveal them. */
 #include "admin/status/access.h"
 
+#include "admin/visitor.h"
 #include "engine/acl/acl.h"
 #include "node/core/options.h"
 #include "node/core/state.h"
@@ -21,40 +22,13 @@ enum status_audience status_audience_of(const struct node *node)
     return is_protected ? AUDIENCE_LOOPBACK : AUDIENCE_EVERYBODY;
 }
 
-/* Whether the client port listens on all addresses. If not, the HTTP port may be reachable from
- * more hosts than the client port, because http-bind defaults to all addresses. */
-static bool listens_everywhere(const struct config *config)
-{
-    for (size_t i = 0; i < config->bind.count; i++)
-        if (strcmp(config->bind.items[i], "*") == 0 ||
-            strcmp(config->bind.items[i], "0.0.0.0") == 0)
-            return true;
-    return false;
-}
-
-/* Whether the status page may show the user data that this command gives. The page has no login,
- * so it shows them only if a client without a password or certificate could read them. */
-static bool may_show(const struct node *node, const char *command, const char *subcommand)
-{
-    const struct config *config = node->config;
-    if (options_has_password(node) || config->port == 0) return false;
-    if (engine_permit(node->engine)->not_admitting != NULL) return false;
-    if (command_table_find(acl_terms_of(node->engine).table, bytes_text(command)) == NULL)
-        return false; /* rename-command has renamed or removed it */
-    const struct acl_user *user = engine_acl(node->engine)->default_user;
-    if (!acl_allows_subcommand(node->engine, user, command, subcommand)) return false;
-    if (status_audience_of(node) == AUDIENCE_LOOPBACK) return true;
-    return !config->protected_mode && listens_everywhere(config);
-}
-
 bool status_may_show_keys(const struct node *node)
 {
-    return may_show(node, "hotkeys", "get");
-}
-
-bool status_may_show_index_names(const struct node *node)
-{
-    return may_show(node, "cluster", "indexes");
+    if (command_table_find(acl_terms_of(node->engine).table, BYTES("hotkeys")) == NULL)
+        return false; /* rename-command has renamed or removed it */
+    const struct acl_user *user = engine_acl(node->engine)->default_user;
+    return visitors_are_default_user(node, status_audience_of(node) == AUDIENCE_LOOPBACK) &&
+           acl_allows_subcommand(node->engine, user, "hotkeys", "get");
 }
 
 /* Whether the text is an IPv4 loopback address. Testing for the prefix "127." would also accept a

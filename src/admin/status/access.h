@@ -12,8 +12,6 @@ enum status_audience status_audience_of(const struct node *node);
 /* Whether the status page may show key names. It may if everybody who sees the page could also
  * connect and run HOTKEYS GET. */
 bool status_may_show_keys(const struct node *node);
-/* The same for the names of search indexes, and CLUSTER INDEXES. */
-bool status_may_show_index_names(const struct node *node);
 /* NULL if the request is admitted to the status page, otherwise the reason. `host` is its Host
  * field. Needs no node. */
 const char *status_refusal(enum status_audience audience, const char *remote_ip, struct bytes host,

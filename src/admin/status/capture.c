@@ -3,8 +3,10 @@
 #include "admin/status/internal.h"
 
 #include "admin/status/access.h"
+#include "admin/visitor.h"
 #include "base/ensure.h"
 #include "base/memory.h"
+#include "base/text.h"
 #include "cluster/health_view.h"
 #include "cluster/plan_view.h"
 #include "cluster/view.h"
@@ -14,6 +16,7 @@
 #include "node/bus/peer_stats.h"
 #include "node/bus/voters.h"
 #include "node/core/events.h"
+#include "node/core/indexes.h"
 #include "node/core/state.h"
 #include "node/node.h"
 #include "repl/primary.h"
@@ -115,7 +118,8 @@ static void take_peer(struct status *status, const struct node *node,
         .is_draining = member != NULL && member->is_draining,
         .lacks_search = cluster_peer_lacks_search(node->cluster, index),
     };
-    if (found.stats == NULL || !peer.is_connected) return;
+    /* The last report of a node that has since restarted as Valkey is never replaced. */
+    if (found.stats == NULL || !peer.is_connected || !peer.is_eir) return;
     taken->has_stats = true;
     taken->stats = *found.stats;
     taken->stats.indexes = BYTES_EMPTY;
@@ -251,12 +255,14 @@ static void take_cluster(struct status *status, struct node *node)
     take_cluster_events(&cluster->events, peer_stats_events(node));
 }
 
-/* Fills in each replica's lag, from the statistics that its primary has reported. */
+/* Fills in each replica's lag, from the statistics that its primary has reported. A replica that
+ * does not answer has none: without writes its lag would stay 0, as if it were well. */
 static void find_lags(struct status *status)
 {
     for (size_t i = 0; i < status->node_count; i++) {
         struct status_node *replica = &status->nodes[i];
         if (replica->primary < 0 || node_id_is_none(&replica->id)) continue;
+        if (replica->condition >= CONDITION_UNREACHABLE) continue;
         const struct node_stats *stats = &status->nodes[replica->primary].stats;
         for (unsigned at = 0; at < stats->replica_count; at++) {
             if (!node_id_equal(&stats->replicas[at].id, &replica->id)) continue;
@@ -286,8 +292,37 @@ static void take_hot_keys(struct status *status, struct node *node)
     for (size_t i = 0; i < status->hot_key_count; i++) {
         status->hot_keys[i] =
             (struct status_hot_key){ (status_text)status->texts.size, keys[i].db, keys[i].per_s };
-        buffer_append_quoted(&status->texts, keys[i].name);
+        text_append_quoted(&status->texts, keys[i].name);
         buffer_append_byte(&status->texts, 0);
+    }
+}
+
+/* Rights go by an index's prefixes, which the reports of other nodes lack. So an index that this
+ * node does not have is named only to a visitor who may learn all names. */
+static void take_indexes(struct status *status, const struct node *node,
+                         const struct visitor *visitor)
+{
+    stored_write_shares(node->catalog, node->keyspace, &status->nodes[0].index_shares);
+    status->indexes.changed_wall_ms = indexes_time(node);
+    status->indexes.are_all_named = visitor->may_name_all;
+    struct buffer named = { 0 };
+    for (size_t i = 0; !visitor->may_name_all && i < catalog_count(node->catalog); i++) {
+        const struct catalog_entry *entry = catalog_at(node->catalog, i);
+        struct index_share share = { .name = catalog_definition(entry)->name,
+                                     .db = catalog_db(entry) };
+        if (visitor_may_name(visitor, entry))
+            buffer_append(&named, bytes_of(&share, sizeof(share)));
+    }
+    index_shares_write((void *)named.data, named.size / sizeof(struct index_share),
+                       &status->indexes.named);
+    buffer_fini(&named);
+}
+
+static void number_nodes(struct status *status)
+{
+    for (size_t i = 0, place = 0; i < status->node_count; i++) {
+        status->nodes[i].place = place;
+        place += !status->nodes[i].is_handshake;
     }
 }
 
@@ -296,7 +331,7 @@ bool status_is_ready(struct node *node)
     return peer_stats_are_ready(node);
 }
 
-struct status *status_capture(struct node *node)
+struct status *status_capture(struct node *node, const struct visitor *visitor)
 {
     struct status *status = memory_alloc_zero(sizeof(*status));
     status->wall_ms = node->clock.wall_ms;
@@ -307,8 +342,8 @@ struct status *status_capture(struct node *node)
         take_server(status, node);
     status->nodes[0].has_stats = true;
     own_stats_gather(node, &status->nodes[0].stats);
-    stored_write_shares(node->catalog, node->keyspace, &status->nodes[0].index_shares);
-    status->shows_index_names = status_may_show_index_names(node);
+    take_indexes(status, node, visitor);
+    number_nodes(status);
     find_lags(status);
     char loading[128];
     if (node_describe_loading(node, loading, sizeof(loading)))
@@ -324,6 +359,8 @@ void status_destroy(struct status *status)
     if (status == NULL) return;
     for (size_t i = 0; i < status->event_count; i++) memory_free(status->events[i]);
     for (size_t i = 0; i < status->node_count; i++) buffer_fini(&status->nodes[i].index_shares);
+    buffer_fini(&status->indexes.named);
+    buffer_fini(&status->indexes.shares);
     buffer_fini(&status->texts);
     if (status->cluster != NULL) peer_events_fini(&status->cluster->events);
     memory_free(status->cluster);

@@ -205,6 +205,26 @@ static bool say_shape_changing(const struct status *status, struct buffer *summa
     return true;
 }
 
+static bool say_indexes(size_t count, const char *what, struct buffer *summary)
+{
+    if (count > 0)
+        buffer_printf(summary, "%zu search %s %s", count, count == 1 ? "index is" : "indexes are",
+                      what);
+    return count > 0;
+}
+
+static bool say_split_indexes(const struct status *status, struct buffer *summary)
+{
+    return say_indexes(status->indexes.split_count, "missing or different at some shard", summary);
+}
+
+/* A paused index needs no finding: its node refuses writes, which is worse and has the same cure.
+ */
+static bool say_building_indexes(const struct status *status, struct buffer *summary)
+{
+    return say_indexes(status->indexes.building_count, "being built", summary);
+}
+
 static bool say_unreported(const struct status *status, struct buffer *summary)
 {
     size_t count = 0;
@@ -272,6 +292,8 @@ static const struct finding {
     { LEVEL_CRITICAL, "Promote the standby, or let it follow: eir-cli --cluster standby status "
       "says how", NULL, has_stopped_standby, "has a shard whose standby keeps lost writes",
       "have shards whose standbys keep lost writes" },
+    { LEVEL_WARNING, "Repeat the command that made or last changed the index, or drop it",
+      .say = say_split_indexes },
     { LEVEL_WARNING, NULL, .say = say_risk },
     { LEVEL_WARNING, start_node, NULL, is_missing, "does not answer", "do not answer" },
     { LEVEL_WARNING, check_disk, NULL, cannot_save,
@@ -298,6 +320,7 @@ static const struct finding {
     { LEVEL_CHANGING, "", NULL, syncs_standby, "is syncing with the other site",
       "are syncing with the other site" },
     { LEVEL_CHANGING, "", .say = say_shape_changing },
+    { LEVEL_CHANGING, "", .say = say_building_indexes },
     { LEVEL_OK, "", .say = say_unreported },
     /* clang-format on */
 };

@@ -43,13 +43,22 @@ static void say(enum impact impact, unsigned slot_count, struct buffer *into)
                   percent == 0 ? "less than " : "", MAX(percent, 1u), sentences[impact].predicate);
 }
 
-static void say_of_server(const struct status_node *node, struct buffer *into)
+/* Says what keeps queries from being answered, if anything does. */
+static bool say_of_indexes(const struct status *status, struct buffer *into)
 {
+    if (status->indexes.split_count == 0) return false;
+    buffer_append_text(into, "Some search queries fail");
+    return true;
+}
+
+static void say_of_server(const struct status *status, struct buffer *into)
+{
+    const struct status_node *node = status->nodes;
     enum impact impact = impact_of(node);
     bool is_behind = node->role == ROLE_REPLICA && node->stats.stream != STREAM_UP;
     if (is_behind && impact != IMPACT_REFUSED)
         buffer_append_text(into, "Reads get old data, or are refused");
-    else
+    else if (impact != IMPACT_NONE || !say_of_indexes(status, into))
         say(impact, SLOT_COUNT, into);
 }
 
@@ -80,7 +89,7 @@ static enum impact say_of_primaries(const struct status *status, struct buffer *
         say(IMPACT_NO_WRITES, SLOT_COUNT, into);
     else if (worst == IMPACT_NONE && status->pair.is_standby)
         buffer_append_text(into, "This standby serves reads only");
-    else
+    else if (worst != IMPACT_NONE || !say_of_indexes(status, into))
         say(worst, slot_counts[worst], into);
     return worst;
 }
@@ -89,7 +98,7 @@ time_ms status_print_impact(const struct status *status, time_ms otherwise_ms, s
 {
     const struct status_cluster *cluster = status->cluster;
     if (cluster == NULL) {
-        say_of_server(status->nodes, into);
+        say_of_server(status, into);
         return otherwise_ms;
     }
     unsigned refused = cluster->verdict.slots_refused;

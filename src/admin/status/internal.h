@@ -39,6 +39,7 @@ struct status_node {
     /* The node has not finished its bus handshake, so only its address is known. It keeps its
      * index, but the status page does not show it. */
     bool is_handshake;
+    size_t place; /* its index among the nodes that are shown */
     /* Whether, according to the cluster's health check, requests for this node's slots are refused;
      * and whether the node refuses writes. */
     bool refuses_slots, refuses_writes;
@@ -50,7 +51,7 @@ struct status_node {
     bool has_stats;
     time_ms stats_age_ms;
     struct node_stats stats;    /* without its indexes */
-    struct buffer index_shares; /* a list, as in base/index_share.h */
+    struct buffer index_shares; /* a list, as in index_format/share.h */
     bool lacks_search;
 };
 
@@ -92,9 +93,20 @@ struct status_cluster {
 #define STATUS_HOT_KEYS_MAX 10
 
 struct status_hot_key {
-    status_text name; /* the hot key's name, escaped to printable ASCII */
+    status_text name; /* the hot key's name, quoted */
     uint32_t db;
     uint64_t per_s;
+};
+
+struct status_indexes {
+    /* The visitor may learn all names, or else those in this list of shares. */
+    bool are_all_named;
+    struct buffer named;
+    time_ms changed_wall_ms; /* when this node's definitions last changed */
+    /* status_sum_indexes fills in the rest. */
+    struct buffer shares; /* of all primaries: a sorted array */
+    size_t split_count;   /* the indexes that some shard lacks, or defines differently */
+    size_t building_count;
 };
 
 struct status {
@@ -106,7 +118,8 @@ struct status {
     status_text loading;            /* the progress of loading; empty: the node is not loading */
     struct event_record *events[STATUS_EVENTS_MAX]; /* owned; recent events, oldest first */
     size_t event_count;
-    bool shows_index_names, shows_hot_keys;
+    struct status_indexes indexes;
+    bool shows_hot_keys;
     struct status_hot_key hot_keys[STATUS_HOT_KEYS_MAX];
     size_t hot_key_count;
     struct status_pair pair;
@@ -137,6 +150,8 @@ void status_print_address(const struct status *status, const struct status_node 
                           struct buffer *into);
 
 struct json;
+/* Must be called once, before the status is judged or printed. */
+void status_sum_indexes(struct status *status);
 /* Adds the field "indexes". */
 void status_print_indexes(struct json *json, const struct status *status);
 

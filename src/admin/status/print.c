@@ -107,10 +107,6 @@ static void print_move(struct json *json, const struct move_stats *move)
 static void print_details(struct json *json, const struct node_stats *stats)
 {
     const struct node_details *details = &stats->details;
-    if (!stats->has_details) {
-        json_null(json, "details");
-        return;
-    }
     json_open(json, "details", '{');
     json_text(json, "version", details->version);
     json_integer(json, "errors_per_s", (int64_t)details->errors_per_s);
@@ -171,13 +167,14 @@ static void print_stats(struct json *json, const struct status_node *node)
     json_close(json, '}');
 }
 
-static void print_replication(struct json *json, const struct status_node *node)
+static void print_replication(struct json *json, const struct status *status,
+                              const struct status_node *node)
 {
     static const char *const streams[STREAM_PHASE_COUNT] = {
         [STREAM_NONE] = "", [STREAM_DOWN] = "down", [STREAM_SYNCING] = "syncing", [STREAM_UP] = "up"
     };
-    if (node->primary >= 0)
-        json_integer(json, "primary", node->primary);
+    if (node->primary >= 0 && !status->nodes[node->primary].is_handshake)
+        json_integer(json, "primary", (int64_t)status->nodes[node->primary].place);
     else
         json_null(json, "primary");
     print_optional(json, "link", streams[node->stats.stream]);
@@ -222,7 +219,7 @@ static void print_node(struct json *json, const struct status *status,
     json_boolean(json, "voter", node->is_voter);
     json_boolean(json, "leader", node->is_leader);
     json_boolean(json, "draining", node->is_draining);
-    print_replication(json, node);
+    print_replication(json, status, node);
     print_stats(json, node);
     json_close(json, '}');
 }
@@ -256,15 +253,16 @@ static void print_event(struct json *json, const struct event_record *record,
 
 /* ---- the cluster ---- */
 
-static void print_slots(struct json *json, const int16_t *owners)
+static void print_slots(struct json *json, const struct status *status)
 {
+    const int16_t *owners = status->cluster->owners;
     json_open(json, "slots", '[');
     for (unsigned first = 0, end = 0; first < SLOT_COUNT; first = end) {
         while (end < SLOT_COUNT && owners[end] == owners[first]) end++;
-        if (owners[first] < 0) continue;
+        if (owners[first] < 0 || status->nodes[owners[first]].is_handshake) continue;
         json_open(json, NULL, '[');
         print_range(json, first, end - 1);
-        json_integer(json, NULL, owners[first]);
+        json_integer(json, NULL, (int64_t)status->nodes[owners[first]].place);
         json_close(json, ']');
     }
     json_close(json, ']');
@@ -318,7 +316,7 @@ static void print_cluster(struct json *json, const struct status *status)
     print_verdict(json, status);
     print_plan(json, status);
     print_pair(json, status);
-    print_slots(json, cluster->owners);
+    print_slots(json, status);
     json_open(json, "events", '[');
     for (size_t i = 0; i < cluster->events.count; i++)
         print_event(json, cluster->events.items[i].record, &cluster->events.items[i].reporter);
@@ -345,8 +343,9 @@ static void print_hot_keys(struct json *json, const struct status *status)
     json_close(json, ']');
 }
 
-void status_print(const struct status *status, struct buffer *into)
+void status_print(struct status *status, struct buffer *into)
 {
+    status_sum_indexes(status);
     struct json json = { .text = *into };
     json_open(&json, NULL, '{');
     json_text(&json, "version", EIR_VERSION);

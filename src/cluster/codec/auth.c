@@ -1,4 +1,4 @@
-/* The authentication rounds of auth.h. They use light bus messages, which earlier releases skip:
+/* The authentication rounds of auth.h. They use light bus messages:
  *
  *   0      4       8    10   12     14   16     17     20   60               92
  *   | RCmb | 92    | 1  | 0  | c571 | 0  | step | zero | id | nonce or proof |

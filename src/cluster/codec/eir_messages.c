@@ -100,7 +100,6 @@ void eir_position_write(const struct eir_position *message, struct buffer *into)
     put_number(into, position->epoch.restart_ms, 8);
     buffer_append(into, bytes_of(position->history_id, sizeof(position->history_id)));
     put_number(into, position->offset, 8);
-    if (!message->is_extended) return;
     put_number(into, message->is_loading, 1);
     put_number(into, message->may_recover, 1);
     put_number(into, message->keeps_files, 1);
@@ -125,14 +124,11 @@ enum err eir_position_read(struct bytes payload, struct eir_position *message)
     const char *id = take(&cursor, sizeof(position->history_id));
     if (id != NULL) memcpy(position->history_id, id, sizeof(position->history_id));
     position->offset = take_number(&cursor, 8);
-    message->is_extended = cursor.left.size > 0;
-    if (message->is_extended) {
-        message->is_loading = take_bool(&cursor);
-        message->may_recover = take_bool(&cursor);
-        message->keeps_files = take_bool(&cursor);
-        message->needed_offset = take_number(&cursor, 8);
-        message->priority = (uint32_t)take_number(&cursor, 4);
-    }
+    message->is_loading = take_bool(&cursor);
+    message->may_recover = take_bool(&cursor);
+    message->keeps_files = take_bool(&cursor);
+    message->needed_offset = take_number(&cursor, 8);
+    message->priority = (uint32_t)take_number(&cursor, 4);
     if (message->purpose >= POSITION_PURPOSE_COUNT) cursor.failed = true;
     return cursor_end(&cursor);
 }

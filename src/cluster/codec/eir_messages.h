@@ -11,7 +11,7 @@
 enum eir_type {
     EIR_SUSPECT = 1,   /* payload: id (40), flags (1): my suspicion of a node, see failure.c */
     EIR_NACK = 2,      /* election: a refused vote and its reason */
-    EIR_OFFSET = 3,    /* election: my final offset after draining */
+    /* 3 is not used any more. */
     EIR_FORMATION = 4, /* formation: proposal, lock, formed */
     EIR_LINEAGE = 5,   /* empty restart: asks the best replica to take over */
     EIR_HAND_OVER = 6, /* a stopping primary asks a caught-up replica to take over */
@@ -27,29 +27,6 @@ enum eir_type {
     EIR_LOSSES = 25,           /* records of losses, or their confirmation: gossip/losses.c */
 };
 
-/* Capabilities in the Eir header. */
-enum eir_capability {
-    EIR_CAN_EVIDENCE = 1, /* understands EIR_SUSPECT, counts hard evidence */
-    EIR_CAN_LEASE = 2,    /* gives promises with its PONGs and keeps them */
-    EIR_CAN_ELECTION = 4, /* NACK, OFFSET, parked requests */
-    EIR_CAN_FORMATION = 8,
-    EIR_CAN_RENEWAL = 32,   /* renews promises by light messages */
-    EIR_CAN_REMEMBER = 16, /* keeps farewells, and reads names of any letters */
-    EIR_CAN_YIELD = 64,    /* a primary that hears of a forced election pauses, and shows that */
-    EIR_CAN_POSITION = 128, /* writes epochs into its stream, and understands EIR_POSITION */
-    EIR_CAN_SUCCESSOR = 256, /* its heartbeats say whether it has a successor: successor.c */
-    EIR_CAN_HEARTBEAT = 1024,   /* has a silence timeout, and a desk that answers heartbeats */
-    EIR_CAN_TRANSFER = 512, /* votes on slot transfers and config epochs */
-    EIR_CAN_INTRODUCTION = 2048,
-    EIR_CAN_LOGIN = 4096,  /* proves requirepass (auth.h), and lets a ticket import slots */
-    EIR_CAN_CONSENSUS = 8192, /* understands MESSAGE_GROUP, and heartbeats that name a tenure */
-    EIR_CAN_RECOVERY = 16384, /* knows the messages and fields that release 0.4 has added */
-    EIR_CAN_AGE = 32768,      /* the same for release 0.5, whose voters count the age of copies */
-    EIR_CAN_BLOOM = 65536,    /* holds Bloom filters, from release 0.6 on */
-    EIR_CAN_SEARCH = 131072,  /* runs its part of a search across shards, from release 0.6 on */
-    EIR_HAS_INDEXES = 262144, /* has a search index at present, so a new primary fetches them */
-};
-
 /* EIR_NACK */
 struct eir_nack {
     uint64_t epoch;   /* the one that was asked for */
@@ -59,7 +36,7 @@ struct eir_nack {
 void eir_nack_write(const struct eir_nack *nack, struct buffer *into);
 NODISCARD enum err eir_nack_read(struct bytes payload, struct eir_nack *nack);
 
-/* EIR_OFFSET, EIR_LINEAGE and EIR_HAND_OVER: where a data set ends. */
+/* EIR_LINEAGE and EIR_HAND_OVER: where a data set ends. */
 struct eir_offset {
     struct node_id primary; /* whose stream it is */
     uint64_t offset;
@@ -81,8 +58,6 @@ struct eir_position {
     uint8_t purpose;        /* enum position_purpose */
     bool is_eligible;       /* the sender may take over */
     struct position position; /* without is_offset_only and the shard id */
-    /* The longer form, to nodes with EIR_CAN_RECOVERY: */
-    bool is_extended;
     bool is_loading;        /* so the position says nothing yet */
     bool may_recover;       /* only the age of its data may keep it from taking over */
     bool keeps_files;       /* it has an AOF or save points */

@@ -42,6 +42,7 @@ enum problem_kind {
     PROBLEM_PRIMARY_UNHEARD,
     PROBLEM_LOSS,
     PROBLEM_GIVEN_UP,
+    PROBLEM_OUTDATED,
     PROBLEM_NODE_DOWN,
     PROBLEM_NODE_SUSPECTED,
     /* The next two problems are those of a replica whose primary reports that it acknowledges
@@ -49,8 +50,8 @@ enum problem_kind {
     PROBLEM_NOT_REPLICATING,
     PROBLEM_SYNCING,
     PROBLEM_NO_REPLICA,
-    /* This problem is sent as PROBLEM_CANNOT_SAVE with a text, because earlier releases drop a
-     * report of an unknown kind. */
+    /* This problem is sent as PROBLEM_CANNOT_SAVE with a text, because a receiver drops a report
+     * of a kind that it does not expect. */
     PROBLEM_AOF_BEHIND,
     PROBLEM_STANDBY_STOPPED, /* likewise, as PROBLEM_REFUSES_WRITES with a fixed text */
     PROBLEM_KIND_COUNT
@@ -79,7 +80,7 @@ struct health_report {
      * it may explain why that problem has not ended. */
     bool cannot_save;
     /* The sender's replicas that do not acknowledge its replication stream. A health report of any
-     * kind may list them. A receiver of release 0.4 drops a report that lists any. */
+     * kind may list them. */
     struct unacked_replicas unacked;
 };
 

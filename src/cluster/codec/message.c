@@ -3,6 +3,7 @@
 
 #include "base/ensure.h"
 #include "base/memory.h"
+#include "base/release.h"
 
 struct cluster_message *message_create(enum message_type type)
 {
@@ -51,6 +52,11 @@ struct cluster_message *message_clone(const struct cluster_message *message)
     copy->channel = copy->payload = (struct bytes){ 0 };
     message_set_body(copy, message->channel, message->payload);
     return copy;
+}
+
+bool message_is_outdated(const struct cluster_message *message)
+{
+    return message->eir.is_present && message->eir.release < RELEASE_OLDEST;
 }
 
 struct cluster_message *message_create_heartbeat(struct heartbeat heartbeat)

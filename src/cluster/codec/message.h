@@ -77,7 +77,9 @@ struct extensions {
 /* What an Eir node says in the reserved header bytes (2216-2245). Absent from Valkey nodes. */
 struct eir_header {
     bool is_present;
-    uint32_t capabilities;
+    uint8_t release;      /* as in base/release.h; 0: one before 0.6 */
+    bool has_heartbeats;  /* the sender has a silence timeout, and answers heartbeats */
+    bool has_indexes;     /* it has a search index at present, so a new primary fetches them */
     uint8_t flags;        /* enum eir_flag */
     uint64_t incarnation; /* another one at every start of the process */
     uint64_t cluster_id;  /* first 8 bytes of the cluster id; 0 while unset */
@@ -112,15 +114,15 @@ struct heartbeat {
     uint32_t promise_ms; /* answer: binds so long; 0: no promise */
     uint16_t busy_ms;    /* answer: the loop is overdue by so much */
     bool is_answer;
-    /* The longer form, between nodes with EIR_CAN_SUCCESSOR: */
+    /* The longer form, to a node that is known to have heartbeats, and in its answer: */
     bool is_extended;
     uint64_t successor_offset; /* question: a successor needs it; or HEARTBEAT_NO_SUCCESSOR */
     uint32_t long_ms;          /* answer: binds so long, until the asker names a successor */
-    /* A longer form, which includes that one, between nodes with EIR_CAN_CONSENSUS: */
+    /* A longer form, which includes that one, in consensus mode: */
     bool is_for_tenure;
     uint64_t tenure_token; /* question: names the asker's tenure and its voters; never 0 */
     uint32_t tenure_ms;    /* answer: the length of the grant to that tenure; 0: none */
-    /* With either of them, between nodes with EIR_CAN_RECOVERY: */
+    /* With either of them: */
     uint64_t present_offset; /* question: a successor needs it after a crash; 0: not named */
 };
 
@@ -160,6 +162,8 @@ struct cluster_message {
 
 struct cluster_message *message_create(enum message_type type);
 struct cluster_message *message_create_heartbeat(struct heartbeat heartbeat);
+/* Whether its header is that of a release of Eir that is too old to share a cluster. */
+bool message_is_outdated(const struct cluster_message *message);
 struct cluster_message *message_create_group(struct bytes payload); /* copies it */
 /* Copies both into the message, which must have no body yet. */
 void message_set_body(struct cluster_message *message, struct bytes channel, struct bytes payload);

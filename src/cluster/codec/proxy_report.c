@@ -3,7 +3,7 @@
  *
  *   header           | RCmb | length 4 | version 2 | 0 0 | type 2 | 0 0 |
  *   c575 report      | run 8 | count 8 | from 8 | to 8 | is last 1 |
- *     since 0.6      | request 8 | released 8 | holder's run 8 | answered 8 | is granted 1 |
+ *                    | request 8 | released 8 | holder's run 8 | answered 8 | is granted 1 |
  *   c576 gap notice  | publisher 40 | run 8 | count 4 | receiver 40... | */
 #include "cluster/codec/proxy_report.h"
 
@@ -35,13 +35,12 @@ static bool find_body(struct bytes message, uint64_t tail, struct cursor *body)
 void proxy_report_write(const struct proxy_report *report, struct buffer *into)
 {
     ensure(report->run != 0);
-    put_header(into, REPORT_TAIL, REPORT_SIZE + (report->idle.is_present ? IDLE_SIZE : 0));
+    put_header(into, REPORT_TAIL, REPORT_SIZE + IDLE_SIZE);
     put_number(into, report->run, 8);
     put_number(into, report->elsewhere_count, 8);
     put_number(into, report->failover.from, 8);
     put_number(into, report->failover.to, 8);
     put_number(into, report->is_last, 1);
-    if (!report->idle.is_present) return;
     put_number(into, report->idle.request, 8);
     put_number(into, report->idle.released, 8);
     put_number(into, report->idle.holder_run, 8);
@@ -58,14 +57,11 @@ enum err proxy_report_read(struct bytes message, struct proxy_report *report)
     report->failover.from = take_number(&cursor, 8);
     report->failover.to = take_number(&cursor, 8);
     report->is_last = take_bool(&cursor);
-    report->idle = (struct idle_report){ .is_present = cursor.left.size >= IDLE_SIZE };
-    if (report->idle.is_present) {
-        report->idle.request = take_number(&cursor, 8);
-        report->idle.released = take_number(&cursor, 8);
-        report->idle.holder_run = take_number(&cursor, 8);
-        report->idle.answered = take_number(&cursor, 8);
-        report->idle.is_granted = take_bool(&cursor);
-    }
+    report->idle.request = take_number(&cursor, 8);
+    report->idle.released = take_number(&cursor, 8);
+    report->idle.holder_run = take_number(&cursor, 8);
+    report->idle.answered = take_number(&cursor, 8);
+    report->idle.is_granted = take_bool(&cursor);
     return cursor.failed || report->run == 0 ? ERR_MALFORMED : ERR_NONE;
 }
 

@@ -17,7 +17,6 @@ struct planned_failover {
 
 /* The state of the idle leases between the sender and the receiver (node/publish/idle_lease.h). */
 struct idle_report {
-    bool is_present; /* false from release 0.5, and the other fields are zero then */
     /* The sender as the holder: its last request, or 0, and the last that it has released. */
     uint64_t request, released;
     /* The sender as the grantor: the last request that it has had, and from which process. */

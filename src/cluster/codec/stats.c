@@ -1,15 +1,14 @@
-/* The encoding of statistics. Both messages are light ones. Release 0.3 takes neither a question
- * with a body nor an answer with details, and only such a question gets such an answer.
+/* The encoding of statistics. Both messages are light ones.
  *
  *   header  | RCmb | length 4 | version 2 | 0 0 | c573 | 0 0 |
- *   question  nothing, or | known event id 8 |
+ *   question  | known event id 8 |
  *   answer  | used 8 | maxmemory 8 | keys 8 | commands 8 | clients 4 | uptime 4 | evicts 1 |
  *           | loading 1 | stream 1 | synced keys 8 | n 4 | problem | n 4 | n x replica |
- *           | n 4 | n x move | details, or nothing |
+ *           | n 4 | n x move | details |
  *   details | n 4 | version | errors 8 | command ns 8 | backup 8 | AOF 1 | save points 1 |
  *           | n 4 | events, as in node/core/events_codec.h | page port 2, unless 0 and last |
  *           | standby, or nothing | indexes, or nothing |
- *   indexes | ff | n 4 | shares, as in base/index_share.h |
+ *   indexes | ff | n 4 | shares, as in index_format/share.h |
  *   standby | state 1 | has age 1 | age 8 | n 4 | obstacle | n 4 | contact error |
  *   replica | id 40 | lag 8 | age 4 |
  *   move    | target 40 | phase 1 | copied 8 | total 8 | slots 2 | n 4 | n x (first 2, last 2) | */
@@ -47,8 +46,8 @@ static void put_header(struct buffer *into, size_t body_size)
 
 void stats_write_question(const struct stats_question *question, struct buffer *into)
 {
-    put_header(into, question->wants_details ? 8 : 0);
-    if (question->wants_details) put_number(into, question->known_event_id, 8);
+    put_header(into, 8);
+    put_number(into, question->known_event_id, 8);
 }
 
 static void put_text(struct buffer *into, struct bytes text)
@@ -117,15 +116,13 @@ void stats_write_answer(const struct node_stats *stats, struct bytes events, str
     }
     put_number(&body, stats->move_count, 4);
     for (unsigned i = 0; i < stats->move_count; i++) put_move(&body, &stats->moves[i]);
-    if (stats->has_details) {
-        put_details(&body, &stats->details);
-        put_text(&body, events);
-        if (stats->details.page_port != 0 || stats->has_standby || stats->indexes.size > 0)
-            put_number(&body, stats->details.page_port, 2);
-        if (stats->has_standby) put_standby(&body, &stats->standby);
-        if (stats->indexes.size > 0) put_number(&body, INDEXES_MARK, 1);
-        if (stats->indexes.size > 0) put_text(&body, stats->indexes);
-    }
+    put_details(&body, &stats->details);
+    put_text(&body, events);
+    if (stats->details.page_port != 0 || stats->has_standby || stats->indexes.size > 0)
+        put_number(&body, stats->details.page_port, 2);
+    if (stats->has_standby) put_standby(&body, &stats->standby);
+    if (stats->indexes.size > 0) put_number(&body, INDEXES_MARK, 1);
+    if (stats->indexes.size > 0) put_text(&body, stats->indexes);
     put_header(into, body.size);
     buffer_append(into, buffer_bytes(&body));
     buffer_fini(&body);
@@ -146,8 +143,7 @@ enum err stats_read_question(struct bytes message, struct stats_question *questi
 {
     struct cursor cursor = { .left = message };
     take_header(&cursor);
-    *question = (struct stats_question){ .wants_details = cursor.left.size > 0 };
-    if (question->wants_details) question->known_event_id = take_number(&cursor, 8);
+    question->known_event_id = take_number(&cursor, 8);
     return cursor_end(&cursor);
 }
 
@@ -240,12 +236,8 @@ enum err stats_read_answer(struct bytes message, struct node_stats *stats, struc
     }
     stats->move_count = (uint8_t)take_count(&cursor, STATS_MOVES_MAX, NODE_ID_SIZE);
     for (unsigned i = 0; i < stats->move_count; i++) take_move(&cursor, &stats->moves[i]);
-    *events = BYTES("");
-    stats->has_details = cursor.left.size > 0;
-    if (stats->has_details) {
-        take_details(&cursor, &stats->details);
-        *events = take_opaque(&cursor);
-    }
+    take_details(&cursor, &stats->details);
+    *events = take_opaque(&cursor);
     if (cursor.left.size > 0) {
         stats->details.page_port = (uint16_t)take_number(&cursor, 2);
         if (stats->details.page_port == 0 && cursor.left.size == 0) return ERR_MALFORMED;

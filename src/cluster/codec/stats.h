@@ -53,19 +53,17 @@ struct move_stats {
     } ranges[STATS_RANGES_MAX];
 };
 
-/* The part of a node's statistics that was added in release 0.4. Peers get it on request. */
+/* The statistics that only the status page's details show. */
 struct node_details {
     char version[STATS_VERSION_MAX];
     uint64_t errors_per_s;
     uint64_t command_ns;    /* the mean duration of recent commands; 0: there were none */
     uint64_t last_backup_s; /* the Unix time of the last backup; 0: none is known */
     bool has_aof, has_save_points;
-    /* The port of the sender's status page, or 0. A node of release 0.4 discards the whole
-     * statistics message if it includes this field. */
-    uint16_t page_port;
+    uint16_t page_port; /* of the sender's status page, or 0 */
 };
 
-#define STATS_STANDBY_STATES 5
+#define STATS_STANDBY_STATES 6
 
 /* What a node of a paired cluster knows of the other site; see node/standby/standby.h. */
 struct standby_stats {
@@ -76,8 +74,7 @@ struct standby_stats {
 };
 
 struct stats_question {
-    bool wants_details;
-    /* With `wants_details`: the id of the newest event that the asking node already has. */
+    /* The id of the newest event that the asking node already has. */
     uint64_t known_event_id;
 };
 
@@ -85,7 +82,7 @@ struct node_stats {
     uint64_t used_bytes;
     uint64_t maxmemory_bytes; /* the node's maxmemory; 0: no limit */
     uint64_t key_count;
-    uint64_t commands_per_s; /* clients' commands per second; release 0.3 counts all commands */
+    uint64_t commands_per_s; /* clients' commands per second */
     uint32_t client_count;
     uint32_t uptime_s;
     bool evicts; /* the node evicts keys, so full memory is normal */
@@ -96,19 +93,18 @@ struct node_stats {
     uint8_t replica_count, move_count;
     struct replica_stats replicas[STATS_REPLICAS_MAX];
     struct move_stats moves[STATS_MOVES_MAX];
-    bool has_details;
     struct node_details details;
-    bool has_standby; /* sent only with the details; release 0.4 would discard the message */
+    bool has_standby;
     struct standby_stats standby;
-    /* A list of shares (base/index_share.h), sent only with the details; release 0.5 would discard
-     * the message. It is borrowed, and after a read it points into the message. */
+    /* A list of shares (index_format/share.h). It is borrowed, and after a read it points into
+     * the message. */
     struct bytes indexes;
 };
 
 void move_stats_add_slots(struct move_stats *move, unsigned first, unsigned last);
 
 /* Statistics are written and read as whole messages, including the bus header. `events` are opaque
- * here and are sent only with details. After a read they point into the message. */
+ * here. After a read they point into the message. */
 void stats_write_question(const struct stats_question *question, struct buffer *into);
 void stats_write_answer(const struct node_stats *stats, struct bytes events, struct buffer *into);
 NODISCARD enum err stats_read_question(struct bytes message, struct stats_question *question);

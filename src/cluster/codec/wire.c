@@ -15,6 +15,8 @@
  *   2216   2218      2219    2220           2222          2230         2238       2242   2246
  *   | "Ei" | version | flags | capabilities | incarnation | cluster id | sequence | echo |
  *
+ * The version is at most 127. Less one, it is | release - 6, 4 bits | has indexes | 1 | 1 |.
+ *
  * A light message has bytes 0-15 only, bit 15 of its type set, and its data at 16. A message of
  * our own (type 0x4569, "Ei") has the full header and then:
  *
@@ -25,6 +27,7 @@
 
 #include "base/ensure.h"
 #include "base/memory.h"
+#include "base/release.h"
 
 #define WIRE_VERSION     1
 #define WIRE_LIGHT_BIT   0x8000
@@ -40,9 +43,14 @@
 #define WIRE_NACK_SIZE   16
 #define WIRE_GOSSIP_SIZE 104
 #define WIRE_EIR_VERSION 1
-/* The field of capabilities is full. Every release accepts any version from 1 to 127, so that byte
- * is 1 plus the number that the further capabilities make. */
-#define CAPABILITY_BITS 16
+#define VERSION_HAS_INDEXES   4
+#define VERSION_RELEASE_SHIFT 3
+#define VERSION_FIRST_RELEASE 6
+#define VERSION_IS_NUMBERED   3 /* no release before the first that has a number sets both bits */
+#define CAPABILITY_HEARTBEATS 1024
+/* Only for 0.6: it tests each of the other capabilities, which all later releases have. */
+#define CAPABILITIES_OF_ALL (0xffff & ~CAPABILITY_HEARTBEATS)
+_Static_assert(RELEASE - VERSION_FIRST_RELEASE < 15, "the number must fit into the version");
 
 enum wire_offset {
     AT_LENGTH = 4,
@@ -194,7 +202,11 @@ static void decode_eir(const char *at, struct eir_header *eir)
     if (at[0] != 'E' || at[1] != 'i' || at[2] < WIRE_EIR_VERSION) return;
     eir->is_present = true;
     eir->flags = (uint8_t)at[3];
-    eir->capabilities = load16(at + 4) | (uint32_t)(at[2] - WIRE_EIR_VERSION) << CAPABILITY_BITS;
+    unsigned version = (unsigned)(at[2] - WIRE_EIR_VERSION);
+    if ((version & VERSION_IS_NUMBERED) == VERSION_IS_NUMBERED)
+        eir->release = (uint8_t)(VERSION_FIRST_RELEASE + (version >> VERSION_RELEASE_SHIFT));
+    eir->has_indexes = (version & VERSION_HAS_INDEXES) != 0;
+    eir->has_heartbeats = (load16(at + 4) & CAPABILITY_HEARTBEATS) != 0;
     eir->incarnation = load64(at + 6);
     eir->cluster_id = load64(at + 14);
     eir->sequence = load32(at + 22);
@@ -543,9 +555,13 @@ static void encode_eir(const struct eir_header *eir, char *at)
     if (!eir->is_present) return;
     at[0] = 'E';
     at[1] = 'i';
-    at[2] = (char)(WIRE_EIR_VERSION + (eir->capabilities >> CAPABILITY_BITS));
+    unsigned version = eir->has_indexes ? VERSION_HAS_INDEXES : 0;
+    if (eir->release >= VERSION_FIRST_RELEASE)
+        version |= VERSION_IS_NUMBERED | (unsigned)(eir->release - VERSION_FIRST_RELEASE)
+                                             << VERSION_RELEASE_SHIFT;
+    at[2] = (char)(WIRE_EIR_VERSION + version);
     at[3] = (char)eir->flags;
-    store16(at + 4, (uint16_t)eir->capabilities);
+    store16(at + 4, CAPABILITIES_OF_ALL | (eir->has_heartbeats ? CAPABILITY_HEARTBEATS : 0));
     store64(at + 6, eir->incarnation);
     store64(at + 14, eir->cluster_id);
     store32(at + 22, eir->sequence);

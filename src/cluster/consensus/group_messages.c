@@ -27,7 +27,7 @@ enum field {
 };
 
 /* Further flags of a GROUP_STATUS message. They are in the last byte of the encoded status, because
- * its 16-bit flags field is full. Release 0.4 knows only the lowest bit. */
+ * its 16-bit flags field is full. */
 #define WANTS_REPLY      1
 #define HAS_CRASHED_LOAD 2
 

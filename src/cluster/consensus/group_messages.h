@@ -58,8 +58,8 @@ enum group_message_type {
     /* Describes the sender's copy of the data of `shard`: `body` holds its replication position,
      * and `token` holds flags. */
     GROUP_COPY,
-    /* The next messages are about a tenure, one process's time as a shard's primary. Only nodes
-     * with the capability EIR_CAN_AGE exchange them (group/voter_answers.c). */
+    /* The next messages are about a tenure, one process's time as a shard's primary
+     * (group/voter_answers.c). */
     /* Asks a voter what it remembers of a shard's last tenure, one process's time as primary.
      * `shard.id` names the shard, and `shard.revision` holds the tenure's version. */
     GROUP_TENURE_ASK,
@@ -95,7 +95,7 @@ enum group_flag {
     GROUP_IS_APPLICANT = 1 << 7,
     GROUP_IS_REPLICA = 1 << 8,
     GROUP_HAS_LEADER = 1 << 9, /* the sender is a voter, and hears the consensus leader */
-    /* The sender is in contact with a node without consensus support: Valkey or an older Eir. */
+    /* The sender is in contact with a node without consensus support: Valkey. */
     GROUP_KNOWS_INCAPABLE = 1 << 10,
     GROUP_IS_RESETTING = 1 << 11, /* the node's CLUSTER RESET waits until it is no longer a voter */
     /* The sender is a replica whose data are of unknown age, or are being replaced. */
@@ -105,8 +105,7 @@ enum group_flag {
     GROUP_HEARS_ALL = 1 << 14, /* the sender hears from all voters; no voter is being removed */
     /* The sender has a cluster-member-name, is not a member, and has no data to lose. */
     GROUP_IS_FRESH = 1 << 15,
-    /* The node is loading its files, and its last process crashed while loading. Only nodes with
-     * EIR_CAN_AGE get this flag. */
+    /* The node is loading its files, and its last process crashed while loading. */
     GROUP_HAS_CRASHED_LOAD = 1 << 16,
 };
 

@@ -40,8 +40,8 @@ struct shared_guarantee {
     const char *name;
     const char *preset; /* the option's value if a configuration file does not set it */
     const char *absent; /* the value to assume while the metadata lack this shared option */
-    /* Whether this shared option is left out of the metadata while its value equals `absent`. An
-     * earlier release refuses that value in the metadata. */
+    /* Whether this shared option is left out of the metadata while its value equals `absent`. That
+     * is how stored metadata, and other members, say that value. */
     bool omits_absent;
     /* Whether this shared option ignores changes to the members' configuration files. Its value is
      * stored when consensus mode starts, and after that only a command changes it. */

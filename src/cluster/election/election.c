@@ -80,18 +80,8 @@ static bool all_have_told(const struct cluster *cluster)
 static void tell_sibling(struct cluster *cluster, struct peer *sibling)
 {
     ensure(sibling != cluster->me);
-    bool is_eligible = election_may_stand(cluster);
-    if (position_is_spoken_by(sibling)) {
-        position_send(cluster, sibling, POSITION_FINAL, is_eligible);
-        return;
-    }
-    struct eir_offset final = { .primary = cluster->me->primary->id,
-                                .offset = position_offset_shown(cluster),
-                                .is_eligible = is_eligible };
-    struct buffer payload = { 0 };
-    eir_offset_write(&final, &payload);
-    send_eir(cluster, sibling, EIR_OFFSET, buffer_bytes(&payload));
-    buffer_fini(&payload);
+    if (sibling->is_eir)
+        position_send(cluster, sibling, POSITION_FINAL, election_may_stand(cluster));
 }
 
 /* Whether a sibling has just reconnected, and may have missed the FAIL message. It reports its
@@ -259,18 +249,11 @@ void election_on_position(struct cluster *cluster, struct peer *sender,
     if (is_first && has_told) tell_sibling(cluster, sender);
 }
 
-void election_on_eir(struct cluster *cluster, struct peer *sender,
-                     const struct cluster_message *message)
+void election_on_nack(struct cluster *cluster, struct peer *sender,
+                      const struct cluster_message *message)
 {
-    struct eir_offset offset;
-    struct eir_position final;
-    ensure(message->type == MESSAGE_EIR);
-    if (message->eir_type == EIR_NACK) attempt_on_nack(cluster, sender, message);
-    if (message->eir_type == EIR_OFFSET && !eir_offset_read(message->payload, &offset)) {
-        final = (struct eir_position){ offset.primary, POSITION_FINAL, offset.is_eligible,
-                                       position_from_offset(offset.offset) };
-        election_on_position(cluster, sender, &final);
-    }
+    ensure(message->type == MESSAGE_EIR && message->eir_type == EIR_NACK);
+    attempt_on_nack(cluster, sender, message);
 }
 
 void election_on_new_incarnation(struct cluster *cluster, struct peer *peer)

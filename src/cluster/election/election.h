@@ -75,9 +75,9 @@ void election_on_vote(struct cluster *cluster, struct peer *voter,
                       const struct cluster_message *message);
 void election_on_position(struct cluster *cluster, struct peer *sender,
                           const struct eir_position *final);
-/* EIR_NACK or EIR_OFFSET from a known Eir node. */
-void election_on_eir(struct cluster *cluster, struct peer *sender,
-                     const struct cluster_message *message);
+/* EIR_NACK from a known Eir node. */
+void election_on_nack(struct cluster *cluster, struct peer *sender,
+                      const struct cluster_message *message);
 /* It has started anew, and votes for nobody for a while (vote.c). */
 void election_on_new_incarnation(struct cluster *cluster, struct peer *peer);
 /* A header of this known node was applied: epochs, flags or offset may be new. */

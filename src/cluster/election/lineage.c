@@ -292,8 +292,6 @@ void lineage_on_request(struct cluster *cluster, struct peer *sender,
     if (sender != cluster->me->primary || !node_id_equal(&request.primary, &sender->id)) return;
     if (!position_exists(cluster)) return;
     if (peer_needs_in_sync(cluster->me)) return; /* it has asked by older metadata */
-    /* A primary that knows positions has compared them. */
-    if (!position_is_spoken_by(sender) && position_offset_shown(cluster) <= request.offset) return;
     if (election_is_standing(cluster)) return;
     /* The primary may have given this replica up since, and taken writes. If not, it asks again.
      * In consensus mode its config epoch shows that (group/promotion.c). */

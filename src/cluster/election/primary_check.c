@@ -48,7 +48,7 @@ bool cluster_primary_is_checked(const struct cluster *cluster, uint64_t connecti
     if (cluster->losses.is_given_up) return false;
     /* Do not replicate from a primary whose current process is outside the in-sync set, because it
      * may lack acknowledged writes. Only the process that the voters made primary is known to have
-     * them all. A primary that restarted with an older release would send whatever data it has
+     * them all. A primary that restarted with Valkey would send whatever data it has
      * loaded. */
     const struct peer *primary = cluster->me->primary;
     if (primary != NULL && peer_is_outside_in_sync(cluster, primary)) return false;

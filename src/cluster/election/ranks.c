@@ -12,7 +12,7 @@ bool ranks_is_sibling(const struct cluster *cluster, const struct peer *peer)
 bool ranks_will_report(const struct cluster *cluster, const struct peer *peer)
 {
     return ranks_is_sibling(cluster, peer) && !peer_is_outside_in_sync(cluster, peer) &&
-           peer->is_eir && (peer->eir_capabilities & EIR_CAN_ELECTION) && peer_is_reachable(peer);
+           peer->is_eir && peer_is_reachable(peer);
 }
 
 /* A replica that has restarted stands too, if the recovery finds that it has the best copy. */
@@ -40,14 +40,13 @@ bool ranks_is_rival(const struct cluster *cluster, const struct peer *peer)
 }
 
 /* All candidates must come to the same order, or each would wait for another. So priorities count
- * only if every one of them has told its own: Valkey and earlier releases go by the ids. */
+ * only if every one of them has told its own: Valkey goes by the ids. */
 static bool all_have_priorities(const struct cluster *cluster)
 {
     PEERS_EACH(cluster, peer)
     {
-        if (!ranks_is_rival(cluster, peer)) continue;
-        const struct position_report *report = position_report_find(cluster, peer);
-        if (report == NULL || !report->has_priority) return false;
+        if (ranks_is_rival(cluster, peer) && position_report_find(cluster, peer) == NULL)
+            return false;
     }
     return true;
 }
@@ -86,7 +85,7 @@ bool ranks_awaits_link(const struct cluster *cluster)
     if (cluster->election.bound_ms <= since_ms) return false;
     PEERS_EACH(cluster, peer)
     {
-        if (!ranks_is_sibling(cluster, peer) || !position_is_spoken_by(peer)) continue;
+        if (!ranks_is_sibling(cluster, peer) || !peer->is_eir) continue;
         if (peer_is_outside_in_sync(cluster, peer)) continue;
         if (peer_is_connected(peer)) {
             bool has_told = position_report_find(cluster, peer) != NULL && peer_is_healthy(peer);

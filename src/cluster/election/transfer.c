@@ -71,7 +71,7 @@ static struct eir_ballot question(const struct cluster *cluster, enum ballot_kin
 
 static void send_ballot(struct cluster *cluster, struct peer *to, const struct eir_ballot *ballot)
 {
-    if (!(to->eir_capabilities & EIR_CAN_TRANSFER)) return;
+    if (!to->is_eir) return;
     struct buffer payload = { 0 };
     eir_ballot_write(ballot, &payload);
     send_eir(cluster, to, EIR_BALLOT, buffer_bytes(&payload));
@@ -445,8 +445,7 @@ bool cluster_can_transfer(const struct cluster *cluster, size_t index)
 {
     ensure(index < cluster->peer_count);
     const struct peer *peer = cluster->peers[index];
-    return peer->is_eir && (peer->eir_capabilities & EIR_CAN_TRANSFER) &&
-           epochs_can_be_voted(cluster);
+    return peer->is_eir && epochs_can_be_voted(cluster);
 }
 
 bool cluster_transfer_view(const struct cluster *cluster, struct transfer_view *view)

@@ -224,13 +224,11 @@ bool vote_is_ordered(const struct cluster *cluster, const struct cluster_message
 }
 
 /* Whether a forced election has to wait until this primary has stopped. A Valkey one relies on no
- * promise, and one of an earlier version never says that it has stopped: its replica would give up
- * before the promises end. Who has not spoken in this run may be anybody. */
+ * promise. Who has not spoken in this run may be anybody. */
 static bool can_yield(const struct peer *primary)
 {
     ensure(primary != NULL);
-    if (!primary->is_eir) return primary->answered_ms == 0;
-    return (primary->eir_capabilities & EIR_CAN_YIELD) != 0;
+    return primary->is_eir || primary->answered_ms == 0;
 }
 
 /* Another voter that votes twice withholds its promise from the first winner. I cannot, since each
@@ -349,8 +347,7 @@ static void grant(struct cluster *cluster, struct peer *candidate, uint64_t epoc
     primary->voted_against_until_ms = MAX(primary->voted_against_until_ms, over_ms);
     if (!IS_PLANTED(cluster, PLANT_VOTE_NOT_SYNCED)) cluster_save_first(cluster);
     struct cluster_message *ack = message_start(cluster, MESSAGE_AUTH_ACK);
-    /* A candidate that knows no long promises keeps them if it is told nothing. */
-    if (cluster->promises.silence_ms > 0 && (candidate->eir_capabilities & EIR_CAN_SUCCESSOR))
+    if (cluster->promises.silence_ms > 0 && candidate->is_eir)
         ack->eir.sequence = (uint32_t)promises_longest_ms(cluster);
     send_to_peer(cluster, candidate, ack);
     cluster_emit(cluster, EVENT_VOTE_GRANTED, .node = event_peer(candidate),

@@ -94,33 +94,20 @@ static struct extensions *build(const struct cluster *cluster)
     return extensions;
 }
 
-/* Earlier versions of this server drop a whole packet for a name that is not plain ASCII. */
-static bool is_read_by_all(const char *text)
-{
-    for (const char *at = text; *at != 0; at++)
-        if ((unsigned char)*at >= 0x7f) return false;
-    return text_is_plain(text);
-}
-
 bool extensions_are_read(const struct cluster *cluster, const struct peer *receiver)
 {
     const struct cluster_options *options = &cluster->options;
     /* Valkey logs a warning for each extension that it does not know. */
     bool is_valkey = receiver != NULL && !receiver->is_eir && receiver->answered_ms != 0;
     bool has_own = options->standalone.is_present || !database_set_is_empty(&options->pinned);
-    if (is_valkey && has_own) return false;
-    if (is_read_by_all(options->zone) && is_read_by_all(options->nodename)) return true;
-    if (receiver == NULL || (receiver->flags & NODE_HANDSHAKE)) return false; /* who knows? */
-    return !receiver->is_eir || (receiver->eir_capabilities & EIR_CAN_REMEMBER);
+    return !is_valkey || !has_own;
 }
 
 /* nodes.conf does not say which server a peer runs. But members of the group run Eir, and only Eir
  * and Valkey announce addresses for clients. */
 bool extensions_fit_greeting(const struct cluster *cluster, const struct peer *receiver)
 {
-    const struct cluster_options *options = &cluster->options;
     if (!cluster->announcement.concerns_clients || receiver == NULL) return false;
-    if (!is_read_by_all(options->zone) || !is_read_by_all(options->nodename)) return false;
     if (!receiver->is_restored || receiver->data_received_ms != 0) return false;
     return receiver->is_member ||
            (receiver->texts != NULL && peer_texts_have_client_address(receiver->texts));
@@ -129,8 +116,6 @@ bool extensions_fit_greeting(const struct cluster *cluster, const struct peer *r
 struct extensions *extensions_for_any(const struct cluster *cluster)
 {
     struct extensions *extensions = build(cluster);
-    if (!is_read_by_all(extensions->zone)) extensions->zone[0] = 0;
-    if (!is_read_by_all(extensions->nodename)) extensions->nodename[0] = 0;
     extensions->standalone = (struct standalone_info){ 0 };
     extensions->pinned = (struct database_set){ 0 };
     return extensions;
@@ -253,7 +238,7 @@ void extensions_on_message(struct cluster *cluster, struct peer *sender,
     take_texts(cluster, sender, extensions);
     take_shard_id(cluster, sender, &extensions->shard_id);
     /* Who keeps farewells says by them what was forgotten, and what is welcome again. */
-    if (!(sender->eir_capabilities & EIR_CAN_REMEMBER)) take_forgotten(cluster, extensions);
+    if (!sender->is_eir) take_forgotten(cluster, extensions);
 }
 
 void extensions_of_options(struct cluster *cluster)

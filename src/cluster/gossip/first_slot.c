@@ -57,7 +57,7 @@ void first_slot_on_header(struct cluster *cluster, struct peer *sender)
     /* Accept a sender that runs Eir as this shard's elected primary even if the shard no longer
      * awaits its first slot: the election may have ended that import. This is safe because Eir,
      * unlike other servers, never keeps the id of a shard that it has left. */
-    bool is_elected = first_slot_is_awaited(cluster) || position_is_spoken_by(sender);
+    bool is_elected = first_slot_is_awaited(cluster) || sender->is_eir;
     if (sender->slot_count == 0 && !is_elected) return;
     role_follow(cluster, sender, EVENT_FOLLOWS_SUCCESSOR);
 }

@@ -300,7 +300,7 @@ static bool is_away(struct cluster *cluster, const struct peer *sender, const st
 {
     if (ban_has(cluster, id)) return true;
     if (!tombstone_exists(cluster, id)) return false;
-    if (sender == NULL || (sender->eir_capabilities & EIR_CAN_REMEMBER)) return true;
+    if (sender == NULL || sender->is_eir) return true;
     tombstone_remove(cluster, id);
     return false;
 }

@@ -74,7 +74,7 @@ void address_adopt(struct cluster *cluster, struct peer *peer, const struct addr
     adopt_address(cluster, peer, address);
 }
 
-/* Over the loopback, Valkey and earlier releases are seen at 127.0.0.1 wherever they listen. */
+/* Over the loopback, Valkey is seen at 127.0.0.1 wherever it listens. */
 static bool is_seen_there(const struct peer *peer, const struct address *address)
 {
     return strcmp(address->ip, "127.0.0.1") == 0 && strncmp(peer->address.ip, "127.", 4) == 0 &&

@@ -1,6 +1,6 @@
 /* Records of losses, and how they spread.
  *
- * They are not in the metadata: classic mode has none, and release 0.3 could not read them there.
+ * They are not in the metadata: classic mode has none.
  * Nodes merge what they hear instead. A record only ever gains flags, so the order does not matter.
  *
  * A node sends its records in front of each PONG until the other end of that link confirms them. A
@@ -9,8 +9,8 @@
  *
  * A loss is disproved when the last primary is among the nodes that the record names, and all of
  * them are back with nothing more. Each can only speak for itself, so the evidence is merged too,
- * in the high byte of `returned`. Releases 0.4 and 0.5 pass that byte on, and set nothing in it.
- * The evidence is not saved. The result is, as an acknowledgement, which every release obeys.
+ * in the high byte of `returned`.
+ * The evidence is not saved. The result is, as an acknowledgement.
  *
  *   returned    | names the last primary 1 bit | has nothing more 7 bits | has returned 8 bits |
  *   EIR_LOSSES  | version 4 | records |      the confirmation: | version 4 |
@@ -169,11 +169,11 @@ static void send_message(struct cluster *cluster, struct link *link, uint32_t ve
     buffer_fini(&payload);
 }
 
-static void send_records(struct cluster *cluster, struct link *link, uint32_t capabilities)
+static void send_records(struct cluster *cluster, struct link *link)
 {
     const struct losses *losses = &cluster->losses;
     if (losses->records.count == 0 || link->losses_version == losses->version) return;
-    if (IS_CLASSIC(cluster) || !(capabilities & EIR_CAN_RECOVERY)) return;
+    if (IS_CLASSIC(cluster)) return;
     send_message(cluster, link, losses->version, &losses->records);
 }
 
@@ -188,7 +188,7 @@ void losses_on_ping(struct cluster *cluster, struct link *link, const struct pee
     bool is_concerned = sender != NULL;
     for (uint32_t i = 0; i < records->count && !is_concerned; i++)
         is_concerned = awaits(&records->items[i], &ping->sender);
-    if (is_concerned && ping->eir.is_present) send_records(cluster, link, ping->eir.capabilities);
+    if (is_concerned && ping->eir.is_present) send_records(cluster, link);
 }
 
 static void note_change(struct cluster *cluster)
@@ -205,7 +205,7 @@ static void broadcast(struct cluster *cluster)
     PEERS_EACH(cluster, peer)
     {
         struct link *link = peer->inbound != NULL ? peer->inbound : peer->outbound;
-        if (link != NULL && peer->is_eir) send_records(cluster, link, peer->eir_capabilities);
+        if (link != NULL && peer->is_eir) send_records(cluster, link);
     }
 }
 

@@ -323,9 +323,8 @@ static bool may_be_unconfirmed(const struct cluster *cluster, const struct claim
 {
     const struct peer *primary = cluster->me->primary;
     return primary != NULL && claim->epoch > primary->config_epoch &&
-           !peers_share_shard(claim->claimer, cluster->me) &&
-           (claim->claimer->eir_capabilities & primary->eir_capabilities & EIR_CAN_TRANSFER) &&
-           epochs_can_be_voted(cluster);
+           !peers_share_shard(claim->claimer, cluster->me) && claim->claimer->is_eir &&
+           primary->is_eir && epochs_can_be_voted(cluster);
 }
 
 /* A claim does not show whether it is confirmed, so a replica shares the doubt of its primary until

@@ -6,7 +6,7 @@
  * members that were down, or hear of both in the wrong order, converge. Tombstones are sent to each
  * Eir peer with the next PING after a change, and are stored in nodes.conf.
  *
- * Valkey and earlier releases have no tombstones and accept the node again after the minute.
+ * Valkey has no tombstones and accepts the node again after the minute.
  * Disagreement about membership would be worse than a node that returns, so their gossip about it
  * counts as a MEET (gossip.c). */
 #include "cluster/gossip/rules.h"
@@ -68,15 +68,10 @@ static void put(struct cluster *cluster, const struct eir_tombstone *tombstone)
 
 /* --- among Eir peers --- */
 
-static bool remembers(const struct peer *peer)
-{
-    return peer->is_eir && (peer->eir_capabilities & EIR_CAN_REMEMBER);
-}
-
 void tombstones_send(struct cluster *cluster, struct peer *peer)
 {
     const struct tombstones *tombstones = &cluster->tombstones;
-    if (peer->knows_tombstones || tombstones->count == 0 || !remembers(peer)) return;
+    if (peer->knows_tombstones || tombstones->count == 0 || !peer->is_eir) return;
     struct buffer payload;
     buffer_init(&payload);
     eir_tombstones_write(tombstones->items, tombstones->count, &payload);
@@ -174,7 +169,7 @@ void tombstone_on_stranger(struct cluster *cluster, struct link *link,
                            const struct cluster_message *message)
 {
     const struct eir_header *eir = &message->eir;
-    if (IS_CLASSIC(cluster) || !eir->is_present || !(eir->capabilities & EIR_CAN_RECOVERY)) return;
+    if (IS_CLASSIC(cluster) || !eir->is_present) return;
     if (message->type == MESSAGE_MEET && !(eir->flags & EIR_AGAIN)) return;
     if (!tombstone_exists(cluster, &message->sender)) return;
     struct buffer payload = { 0 };

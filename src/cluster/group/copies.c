@@ -148,7 +148,7 @@ static void ask_for_positions(struct cluster *cluster)
         /* PING a replica again if it has not answered: it may have ignored the first PING,
          * suspecting a second process with this node's id (gossip/duplicate_id.c). */
         if (is_replica && is_ending && peer->answered_ms == 0) peer_ping_soon(cluster, peer);
-        if (peer == cluster->me || !peer_is_heard(peer) || !position_is_spoken_by(peer)) continue;
+        if (peer == cluster->me || !peer_is_heard(peer) || !peer->is_eir) continue;
         if (!is_replica && (voters_left == 0 || !peer_is_voter(peer))) continue;
         voters_left -= !is_replica;
         position_send(cluster, peer, POSITION_QUESTION, false);
@@ -191,8 +191,8 @@ void group_on_position(struct cluster *cluster, struct peer *sender,
                        const struct eir_position *told)
 {
     struct recovery *recovery = &cluster->group->recovery;
-    if (!position_is_spoken_by(sender)) return;
-    if (told->is_extended) sender->election.files = told->keeps_files ? FILES_KEPT : FILES_NONE;
+    if (!sender->is_eir) return;
+    sender->election.files = told->keeps_files ? FILES_KEPT : FILES_NONE;
     bool is_of_shard = node_id_equal(&told->primary, &peer_shard_primary(cluster->me)->id);
     if (is_of_shard) group_review_at(cluster, cluster->now_ms);
     if (told->purpose == POSITION_QUESTION) {
@@ -202,10 +202,7 @@ void group_on_position(struct cluster *cluster, struct peer *sender,
          * The primary asks again. */
         COVERAGE_MARK("draining-replica-is-asked", is_my_primary && election_is_draining(cluster));
         if (is_my_primary && election_is_draining(cluster)) return;
-        /* A primary of an earlier release can tell that a replica is loading only by getting no
-         * answer. So do not send it this node's replication position while loading. */
-        if (told->is_extended || (is_my_primary && cluster->positions.has_facts))
-            position_send(cluster, sender, POSITION_ANSWER, cluster->facts.link_active_ms > 0);
+        position_send(cluster, sender, POSITION_ANSWER, cluster->facts.link_active_ms > 0);
     }
     if (told->purpose != POSITION_ANSWER || !cluster->shown.is_data_lost) return;
     recovery->needed_offset = MAX(recovery->needed_offset, told->needed_offset);
@@ -232,7 +229,7 @@ static bool may_sibling_have_more(const struct cluster *cluster, const struct pe
         struct position its = position_of(cluster, peer);
         if (position_compare(&its, &mine) > 0) return true;
         if (peer_is_failed(peer) && peer->failed_ms < primary->data_received_ms) continue;
-        if (position_is_spoken_by(peer) && position_report_find(cluster, peer) == NULL) return true;
+        if (peer->is_eir && position_report_find(cluster, peer) == NULL) return true;
     }
     return false;
 }
@@ -365,11 +362,8 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
     if (may_be_stale) return;
     if (peer->primary != peer_shard_primary(cluster->me)) {
         if (has_left_shard(cluster, peer, mine)) copy->presence = COPY_GONE;
-    } else if (report == NULL && position_is_spoken_by(peer)) {
-        if (mine->is_primary && !(peer->eir_capabilities & EIR_CAN_RECOVERY))
-            /* Assume that this replica of an older release is loading its data: while it loads, it
-             * answers only PINGs. */
-            copy->presence = COPY_LOADING;
+    } else if (report == NULL && peer->is_eir) {
+        return; /* it has yet to report */
     } else if (report != NULL && report->is_loading) {
         copy->presence = COPY_LOADING;
     } else {
@@ -498,7 +492,7 @@ void copies_note_files(struct cluster *cluster)
         struct election_peer *its = &peer->election;
         others_keep_files |=
             its->files == FILES_UNKNOWN ? lineage->others_keep_files : its->files == FILES_KEPT;
-        if (!peer_is_heard(peer) || !(peer->eir_capabilities & EIR_CAN_RECOVERY)) continue;
+        if (!peer_is_heard(peer) || !peer->is_eir) continue;
         if (its->files_told != mine) position_send(cluster, peer, POSITION_NOTICE, false);
         its->files_told = mine;
     }

@@ -28,13 +28,13 @@ static bool is_founder(const struct cluster *cluster)
 }
 
 static const char says_no[] = "a node has cluster-consensus no";
-static const char is_incapable[] = "a node runs Valkey or an older Eir";
+static const char is_incapable[] = "a node runs Valkey";
 
 static const char *objection_of(const struct cluster *cluster, const struct peer *peer)
 {
     if (group_peer_says(cluster, peer, GROUP_SAYS_NO)) return says_no;
     bool has_spoken = peer != cluster->me && peer->answered_ms != 0;
-    return has_spoken && !peer_speaks_consensus(peer) ? is_incapable : NULL;
+    return has_spoken && !peer->is_eir ? is_incapable : NULL;
 }
 
 /* Returns why no consensus group can be founded, or NULL. It considers only obstacles that every

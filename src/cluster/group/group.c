@@ -66,7 +66,7 @@ void group_load(struct cluster *cluster, struct bytes file)
         lineage_await_replicas(cluster);
         COVERAGE_MARK("only-primary-returns-from-downgrade", true);
         /* Record the id of the metadata file (the store id) in nodes.conf. Without it, every later
-         * start would again conclude that an older release had run in between and rewritten
+         * start would again conclude that Valkey had run in between and rewritten
          * nodes.conf. */
         group->is_store_saved = true;
     }
@@ -305,7 +305,7 @@ void group_on_message(struct cluster *cluster, struct peer *sender, struct bytes
 {
     struct group *group = cluster->group;
     struct group_message message;
-    if (IS_CLASSIC(cluster) || !peer_speaks_consensus(sender)) return;
+    if (IS_CLASSIC(cluster) || !sender->is_eir) return;
     if (group_message_read(payload, &message) || message.incarnation != sender->incarnation) return;
     bool is_newer = message.group_number != sender->group.number ||
                     message.version > sender->group.version || message.version == 0;

@@ -13,7 +13,7 @@
 bool joining_admits(struct cluster *cluster, const struct cluster_message *message, bool is_ordered)
 {
     struct group *group = cluster->group;
-    if (message->eir.is_present && (message->eir.capabilities & EIR_CAN_CONSENSUS)) return true;
+    if (message->eir.is_present) return true;
     const struct cluster_options *options = &cluster->options;
     bool is_harmless = cluster->size >= 3 && !options->has_password && !options->has_secret;
     bool is_required = group_is_required(cluster);

@@ -216,11 +216,8 @@ static void send_report(struct cluster *cluster, struct peer *receiver,
         take_report(cluster, receiver, report);
         return;
     }
-    struct member_report sent = *report;
-    if (receiver != NULL && !(receiver->eir_capabilities & EIR_CAN_AGE))
-        sent.state.flags &= (uint8_t)~REPORT_HAS_DISK_ALARM;
     struct buffer body = { 0 };
-    member_report_write(&sent, &body);
+    member_report_write(report, &body);
     group_send(cluster, receiver,
                &(struct group_message){ .type = GROUP_REPORT, .body = buffer_bytes(&body) });
     buffer_fini(&body);

@@ -22,7 +22,7 @@ static void exit_at_once(struct cluster *cluster)
 static bool may_be_successor(const struct cluster *cluster, const struct peer *primary)
 {
     if (cluster->options.member_name[0] == 0) return false;
-    if (!peer_speaks_consensus(primary)) return primary->answered_ms == 0;
+    if (!primary->is_eir) return primary->answered_ms == 0;
     return primary->group.status_ms == 0 || primary->group.status.standing == STANDING_IN;
 }
 

@@ -143,7 +143,7 @@ static struct link *choose_link(const struct cluster *cluster, const struct peer
 void group_send(struct cluster *cluster, struct peer *peer, struct group_message *message)
 {
     struct group *group = cluster->group;
-    if (peer == NULL || peer == cluster->me || !peer_speaks_consensus(peer)) return;
+    if (peer == NULL || peer == cluster->me || !peer->is_eir) return;
     struct link *link = choose_link(cluster, peer);
     if (link == NULL || lineage_is_mute(cluster)) return;
     /* Save the random id of this node's consensus state (`store_id`) before any peer sees it. A
@@ -188,7 +188,7 @@ static time_ms earlier_ms(time_ms a_ms, time_ms b_ms)
 bool group_peer_is_silent(const struct cluster *cluster, const struct peer *peer)
 {
     if (peer == cluster->me) return false;
-    if (peer == NULL || !peer_speaks_consensus(peer) || peer->heartbeat.is_busy) return true;
+    if (peer == NULL || !peer->is_eir || peer->heartbeat.is_busy) return true;
     if (!peer_is_connected(peer) && peer->inbound == NULL) return true;
     time_ms since_ms = earlier_ms(peer->heartbeat.waiting_ms, peer->group.waiting_ms);
     since_ms = earlier_ms(since_ms, peer->ping_sent_ms);
@@ -273,7 +273,7 @@ bool group_has_quorum(const struct cluster *cluster)
 bool group_peer_is_incapable(const struct cluster *cluster, const struct peer *peer)
 {
     if (peer == cluster->me || (peer->flags & NODE_HANDSHAKE)) return false;
-    return peer->answered_ms != 0 && peer_is_connected(peer) && !peer_speaks_consensus(peer);
+    return peer->answered_ms != 0 && peer_is_connected(peer) && !peer->is_eir;
 }
 
 bool group_peer_says(const struct cluster *cluster, const struct peer *peer, enum group_flag flag)

@@ -1,4 +1,4 @@
-/* What nodes.conf keeps of consensus mode. Valkey and earlier releases drop all of it.
+/* What nodes.conf keeps of consensus mode. Valkey drops all of it.
  *
  *   eir-self-formed  yes
  *   eir-store        STORE-ID:ANSWERED

@@ -91,7 +91,7 @@ static bool wakes_for_replica(struct cluster *cluster)
     if (!cluster->shown.is_mute) return false;
     PEERS_EACH(cluster, peer)
     {
-        if (peer->primary != cluster->me || !position_is_spoken_by(peer)) continue;
+        if (peer->primary != cluster->me || !peer->is_eir) continue;
         if (position_report_find(cluster, peer) != NULL) continue;
         if (cluster->now_ms - peer->data_received_ms > RECOVERY_GRACE_MS) continue;
         if (node_id_equal(&woken_by->node, &peer->id) && woken_by->incarnation == peer->incarnation)

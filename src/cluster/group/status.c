@@ -196,8 +196,6 @@ static void send(struct cluster *cluster, struct peer *peer, bool wants_reply)
                                             .digest = own_digest(cluster),
                                             .flags = own_flags(cluster),
                                             .standing = (uint8_t)group->standing };
-    if (!(peer->eir_capabilities & EIR_CAN_AGE))
-        message.status.flags &= ~(uint32_t)GROUP_HAS_CRASHED_LOAD;
     if (!cluster->me->is_member) message.shard.id = peer_shard_primary(cluster->me)->shard_id;
     _Static_assert(sizeof(message.name) == sizeof(cluster->options.member_name), "one limit");
     memcpy(message.name, cluster->options.member_name, sizeof(message.name));
@@ -212,7 +210,7 @@ void status_send(struct cluster *cluster, struct peer *peer)
 
 void status_ask(struct cluster *cluster, struct peer *peer, time_ms pause_ms)
 {
-    if (peer == NULL || peer == cluster->me || !peer_speaks_consensus(peer)) return;
+    if (peer == NULL || peer == cluster->me || !peer->is_eir) return;
     struct group_peer *its = &peer->group;
     if (its->asked_ms != 0 && cluster->now_ms - its->asked_ms < pause_ms) return;
     its->asked_ms = cluster->now_ms;

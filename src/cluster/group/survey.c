@@ -183,14 +183,14 @@ static const struct peer *find_objector(const struct cluster *cluster, const cha
     const struct peer *witness = NULL;
     PEERS_EACH(cluster, peer)
     {
-        *cause = "runs Valkey or an older Eir";
+        *cause = "runs Valkey";
         if (group_peer_is_incapable(cluster, peer)) return peer;
         if (!peer->is_member || group_peer_is_silent(cluster, peer)) continue;
         *cause = "has cluster-consensus no";
         if (group_peer_says(cluster, peer, GROUP_SAYS_NO)) return peer;
         if (group_peer_says(cluster, peer, GROUP_KNOWS_INCAPABLE)) witness = peer;
     }
-    *cause = "knows a node that runs Valkey or an older Eir";
+    *cause = "knows a node that runs Valkey";
     return witness;
 }
 

@@ -36,9 +36,7 @@ static enum tenure_state find_state(const struct cluster *cluster, const struct 
         return TENURE_STOPPED;
     if (primary->incarnation != tenure->incarnation)
         return state == TENURE_RUNS ? TENURE_FAILED : state;
-    /* If the primary runs an earlier Eir release, do not take its disappearance for a failure: such
-     * a release may shut down without announcing it. */
-    if (!has_spoken || !(primary->eir_capabilities & EIR_CAN_AGE)) return state;
+    if (!has_spoken) return state;
     /* The primary counts as silent only if this node does not hear from it either. Its FAIL flag is
      * not enough, because that may rest on outdated reports of other nodes. */
     bool is_silent = !peer_is_healthy(primary) && group_peer_is_silent(cluster, primary);

@@ -4,7 +4,7 @@
  *   the body of GROUP_TENURE_ANSWER  | state 1 | asked 8 | { node id 40 | age 4 }... |
  *
  * The answers count only when every heard voter has given one, and those are a majority: any one of
- * them may be the only one that knows of a stop. An earlier release gives none. */
+ * them may be the only one that knows of a stop. */
 #include "cluster/codec/cursor.h"
 #include "cluster/group/recovery.h"
 
@@ -126,7 +126,7 @@ void voter_answers_ask(struct cluster *cluster)
         struct peer *voter = group_find_voter(cluster, &config->voters[i]);
         if (voter == cluster->me)
             answer(cluster, voter, &question.shard);
-        else if (voter != NULL && (voter->eir_capabilities & EIR_CAN_AGE))
+        else if (voter != NULL && voter->is_eir)
             group_send(cluster, voter, &question);
     }
 }

@@ -36,7 +36,7 @@ static void become_valkey(struct cluster *cluster, struct peer *peer)
 {
     ensure(peer->is_eir);
     peer->is_eir = false;
-    peer->eir_capabilities = 0;
+    peer->has_heartbeats = peer->has_indexes = false;
     peer->eir_flags = 0;
     peer->cluster_id = 0;
     peer->incarnation = 0;
@@ -62,7 +62,8 @@ void evidence_on_message(struct cluster *cluster, struct peer *peer,
     if (!is_first && peer->incarnation != message->eir.incarnation) forget_process(cluster, peer);
     peer->is_eir = true;
     if (is_first) peer->is_downgraded = false;
-    peer->eir_capabilities = message->eir.capabilities;
+    peer->has_heartbeats = message->eir.has_heartbeats;
+    peer->has_indexes = message->eir.has_indexes;
     unsigned kept = message->type == MESSAGE_FAIL ? EIR_NO_DISK : 0; /* it is EIR_HARD there */
     peer->eir_flags = (uint8_t)((message->eir.flags & ~kept) | (peer->eir_flags & kept));
     peer->cluster_id = message->eir.cluster_id;

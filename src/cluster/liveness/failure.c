@@ -341,8 +341,8 @@ bool failure_is_answered(const struct peer *peer)
 {
     ensure(peer_is_failed(peer));
     if (peer->is_member && peer->is_downgraded) return false;
-    /* An earlier release that runs there now would never take that word back. */
-    bool has_crashed_load = peer->crashed_load_ms != 0 && (peer->eir_capabilities & EIR_CAN_AGE);
+    /* Valkey that runs there now would never take that word back. */
+    bool has_crashed_load = peer->crashed_load_ms != 0 && peer->is_eir;
     if (peer->is_member && peer_is_owner(peer) && has_crashed_load) return false;
     bool is_prompt = peer->ping_sent_ms == 0 ||
                      (peer->heartbeat.link != NULL && peer->heartbeat.waiting_ms == 0);

@@ -25,7 +25,7 @@ bool heartbeats_link_primaries(const struct cluster *cluster, const struct peer 
 {
     const struct peer *me = cluster->me;
     if (!peer_is_owner(me) || !peer_is_owner(peer)) return false;
-    return peer_is_voter(me) || (peer_is_voter(peer) && position_is_spoken_by(peer));
+    return peer_is_voter(me) || (peer_is_voter(peer) && peer->is_eir);
 }
 
 bool heartbeats_link_voters(const struct cluster *cluster, const struct peer *peer)
@@ -160,14 +160,13 @@ void heartbeats_on_hello(struct cluster *cluster, struct link *link, struct peer
 static void ask_responder(struct cluster *cluster, struct peer *peer)
 {
     struct heartbeat question = { .asked_ms = cluster->now_ms,
-                                  .is_extended = promise_can_be_long(peer),
+                                  .is_extended = peer->has_heartbeats,
                                   .successor_offset = cluster->successor.offset };
     question.is_for_tenure =
-        cluster->terms.tenure_token != 0 && peer_is_voter(peer) && peer_speaks_consensus(peer);
+        cluster->terms.tenure_token != 0 && peer_is_voter(peer) && peer->is_eir;
     if (question.is_for_tenure) question.tenure_token = cluster->terms.tenure_token;
     question.is_extended |= question.is_for_tenure;
-    if (question.is_extended && peer->eir_capabilities & EIR_CAN_RECOVERY)
-        question.present_offset = successor_present_offset(cluster);
+    if (question.is_extended) question.present_offset = successor_present_offset(cluster);
     if (question.successor_offset != HEARTBEAT_NO_SUCCESSOR) lease_release_long(cluster);
     send_on_link(cluster, peer->heartbeat.link, message_create_heartbeat(question));
 }
@@ -341,8 +340,7 @@ void heartbeats_tell_last_offset(struct cluster *cluster)
     if (!cluster_has_heartbeats(cluster)) return;
     successor_review(cluster);
     /* If no replica can take over from this stopping primary, send its final offset to the voters
-     * in a PONG too. Voters of release 0.3 use the offset in the primary's last bus header to
-     * decide whether a replica is up to date. */
+     * in a PONG too. No verdict depends on it: the heartbeats below name the offset. */
     if (cluster_lacks_successor(cluster)) cluster->pong_to_voters = true;
     PEERS_EACH(cluster, peer)
     if (is_asked(cluster, peer) && peer->heartbeat.link != NULL) ask(cluster, peer);

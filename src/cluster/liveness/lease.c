@@ -50,11 +50,6 @@ enum cluster_guarantee lease_guarantee_of(const struct lease_facts *facts)
     return is_short && facts->classic_voters > 0 ? GUARANTEE_CLASSIC : GUARANTEE_LEASE;
 }
 
-static bool promises(const struct peer *peer)
-{
-    return peer->is_eir && (peer->eir_capabilities & EIR_CAN_LEASE);
-}
-
 static bool has_link(const struct peer *peer)
 {
     return peer->inbound != NULL || peer_is_connected(peer);
@@ -83,8 +78,8 @@ static struct lease_facts gather_facts(const struct cluster *cluster)
         facts.voters++;
         if (has_link(peer)) facts.connected_voters++;
         /* A voter that has not spoken in this run may be either: it promises nothing yet. */
-        if (promises(peer) && !peer_is_failed(peer)) facts.eir_voters++;
-        if (!promises(peer) && peer->answered_ms > 0) facts.classic_voters++;
+        if (peer->is_eir && !peer_is_failed(peer)) facts.eir_voters++;
+        if (!peer->is_eir && peer->answered_ms > 0) facts.classic_voters++;
     }
     return facts;
 }
@@ -114,7 +109,7 @@ static time_ms bound_ms(const struct cluster *cluster, const struct peer *peer)
     time_ms asked_ms = peer->lease.answered_ping_ms;
     time_ms promise_ms = MIN(peer->lease.promise_ms, cluster->options.node_timeout_ms);
     if (promise_is_short(cluster, peer)) promise_ms = MIN(promise_ms, cluster->promises.silence_ms);
-    if (!promises(peer)) {
+    if (!peer->is_eir) {
         bool may_count = cluster->lease.guarantee == GUARANTEE_CLASSIC && !peer_is_failed(peer);
         asked_ms = may_count ? peer->answered_ms : 0;
         promise_ms = cluster->options.node_timeout_ms;
@@ -171,7 +166,7 @@ static unsigned promises_needed(const struct cluster *cluster, unsigned voters)
     if (peer_is_voter(cluster->me)) return lease_needed(voters);
     if (voters == 0 || !lease_may_be_succeeded(cluster)) return 0;
     VOTERS_EACH(cluster, peer)
-    if ((peer->is_eir || peer->answered_ms > 0) && !position_is_spoken_by(peer)) return 0;
+    if (!peer->is_eir && peer->answered_ms > 0) return 0;
     return lease_needed(voters) + 1;
 }
 
@@ -228,7 +223,7 @@ static void schedule(struct cluster *cluster)
 /* By a light message where that will do: renewal.c. */
 static bool may_be_light(const struct cluster *cluster, const struct peer *peer)
 {
-    if (!(peer->eir_capabilities & EIR_CAN_RENEWAL) || !peer->is_eir) return false;
+    if (!peer->is_eir) return false;
     if (peer->lease.promise_ms == 0 || !holds(cluster)) return false;
     return peer_is_connected(peer) && peer->outbound->received_ms != 0;
 }
@@ -250,7 +245,7 @@ static void ask_inbound(struct cluster *cluster, struct peer *peer)
     time_ms late_ms = promise_is_short(cluster, peer) ? cluster->promises.silence_ms / 8
                                                       : period_ms(cluster) / 2;
     if (peer->ping_sent_ms == 0 || cluster->now_ms - peer->ping_sent_ms < late_ms) return;
-    if (peer->inbound == NULL || peer->inbound->asked.sequence != 0 || !promises(peer)) return;
+    if (peer->inbound == NULL || peer->inbound->asked.sequence != 0 || !peer->is_eir) return;
     /* Its desk answers, so only its loop is busy. */
     if (peer->heartbeat.link != NULL && peer->heartbeat.waiting_ms == 0) return;
     peer->wants_inbound_ping = true;

@@ -31,14 +31,9 @@ static time_ms long_ms(const struct cluster *cluster)
     return MIN(cluster->options.node_timeout_ms, (time_ms)UINT32_MAX);
 }
 
-static bool can_heartbeat(const struct peer *peer)
-{
-    return peer->is_eir && (peer->eir_capabilities & EIR_CAN_HEARTBEAT);
-}
-
 bool promise_is_short(const struct cluster *cluster, const struct peer *peer)
 {
-    return cluster->promises.silence_ms > 0 && can_heartbeat(peer);
+    return cluster->promises.silence_ms > 0 && peer->has_heartbeats;
 }
 
 static time_ms length_for_ms(const struct cluster *cluster, const struct peer *peer)
@@ -57,7 +52,7 @@ static time_ms silence_wanted_ms(const struct cluster *cluster)
     VOTERS_EACH(cluster, peer)
     {
         bool has_spoken = peer->is_eir || peer->answered_ms > 0;
-        if (peer != cluster->me && has_spoken && !can_heartbeat(peer)) slow++;
+        if (peer != cluster->me && has_spoken && !peer->has_heartbeats) slow++;
     }
     if (slow > 0 && cluster_voter_count(cluster) - slow <= cluster_quorum(cluster)) return 0;
     return MIN(cluster->options.silence_timeout_ms, long_ms(cluster));
@@ -201,11 +196,6 @@ bool promise_binds(const struct cluster *cluster, const struct peer *peer)
 
 /* --- long promises --- */
 
-bool promise_can_be_long(const struct peer *peer)
-{
-    return can_heartbeat(peer) && (peer->eir_capabilities & EIR_CAN_SUCCESSOR);
-}
-
 time_ms promise_last_grant(const struct peer *peer, struct heartbeat_offsets *named)
 {
     const struct lease_grant *grant = peer->lease.grant;
@@ -227,7 +217,7 @@ bool promise_binds_long(const struct cluster *cluster, const struct peer *peer, 
     ensure(peer != cluster->me);
     const struct promises *promises = &cluster->promises;
     bool has_spoken = peer->is_eir || peer->answered_ms > 0;
-    if (has_spoken && !promise_can_be_long(peer)) return false;
+    if (has_spoken && !peer->has_heartbeats) return false;
     struct heartbeat_offsets named;
     time_ms granted_ms = promise_last_grant(peer, &named);
     uint64_t needed = named.successor;

@@ -58,9 +58,6 @@ void promise_note(struct cluster *cluster, time_ms length_ms);
 void promise_withhold(struct cluster *cluster, struct peer *peer);
 /* Returns when the last of this voter's promises not to vote against the peer expires. */
 time_ms promise_end_ms(const struct peer *peer);
-/* Whether the peer can get the longer leases meant for a primary without an up-to-date replica.
- * That requires its heartbeats to report whether it has such a replica. */
-bool promise_can_be_long(const struct peer *peer);
 /* When the heartbeat thread last granted the peer a lease; 0: never. */
 time_ms promise_granted_ms(const struct peer *peer);
 /* Returns when the heartbeat thread last granted the peer a lease (0: never), and stores the

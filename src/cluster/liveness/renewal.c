@@ -6,7 +6,7 @@
  * Valkey nodes, already carry that information.
  *
  * So a valid promise is renewed by a light message of 25 bytes. A PING is used for a first promise,
- * because the voter must know this node's slots; after a refusal; for a peer of an earlier release;
+ * because the voter must know this node's slots; after a refusal; for Valkey;
  * and on a link whose sender is not identified yet. Failure detection counts both kinds alike. */
 #include "cluster/liveness/rules.h"
 

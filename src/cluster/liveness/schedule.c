@@ -96,7 +96,11 @@ static time_ms connect_due_ms(const struct cluster *cluster, const struct peer *
     ensure(peer != cluster->me);
     if (peer->outbound != NULL || (peer->flags & NODE_NOADDR)) return TIME_NEVER;
     if (cluster->options.skips_reconnection || duplicate_id_is_out(cluster)) return TIME_NEVER;
-    return peer->reconnect_ms;
+    if (peer->outdated_ms == 0) return peer->reconnect_ms;
+    /* A refused node that went on getting PINGs would take this one for alive, and never replace
+     * it. After its upgrade it calls, which ends the pause. */
+    time_ms pause_ms = OUTDATED_PAUSE_TIMEOUTS * cluster->options.node_timeout_ms;
+    return MAX(peer->reconnect_ms, peer->outdated_ms + pause_ms);
 }
 
 static time_ms handshake_due_ms(const struct cluster *cluster, const struct peer *peer)

@@ -52,8 +52,7 @@ bool successor_review(struct cluster *cluster)
     ensure(offset != HEARTBEAT_NO_SUCCESSOR);
     successor->offset = has_one ? offset : HEARTBEAT_NO_SUCCESSOR;
     /* When no replica is fit to take over any more, send the voters a PONG with this primary's
-     * current offset. Voters of release 0.3 notice that the replicas are behind only from the
-     * offset in the primary's last bus message. */
+     * current offset. No verdict depends on it: the heartbeats name that offset too. */
     if (had_one && !has_one) cluster->pong_to_voters = true;
     return has_one != had_one;
 }

@@ -93,12 +93,8 @@ struct failover_facts failover_facts_of(const struct cluster *cluster, const str
                                     .known_offset = primary->former_offset };
     facts.is_silent = !facts.has_crashed && peer_is_healthy(primary) &&
                       cluster->now_ms > since_ms + silence_ms / 2;
-    /* Find the offset that a replica needs to count as up to date. A primary of release 0.2 reports
-     * none, so any replica will do. A primary of release 0.3 reports its present offset in
-     * PINGs. */
-    bool is_told = promise_can_be_long(primary) && promise_last_grant(primary, &facts.named) != 0;
-    if (is_told && !(primary->eir_capabilities & EIR_CAN_RECOVERY))
-        facts.known_offset = MAX(facts.known_offset, primary->offset);
+    /* Find the offset that a replica needs to count as up to date. */
+    if (primary->has_heartbeats) (void)promise_last_grant(primary, &facts.named);
     /* Skip the search for replicas if the primary is well. This function runs in every heartbeat
      * check, which must not walk over all nodes for each primary. */
     bool is_well = !facts.is_silent && primary->evidence.closed_ms == 0 && peer_is_healthy(primary);

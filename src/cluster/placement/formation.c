@@ -570,14 +570,9 @@ void formation_on_answer(struct cluster *cluster, struct peer *peer,
     if (formation->exclusion == EXCLUSION_NONE) join(cluster, peer, message);
 }
 
-bool formation_stays_out(const struct cluster *cluster, const struct cluster_message *meet,
-                         bool is_own_idea)
+bool formation_is_removed(const struct cluster *cluster)
 {
-    ensure(meet->type == MESSAGE_MEET);
-    if (cluster->formation.membership != MEMBERSHIP_REMOVED) return false;
-    /* A fresh node of an earlier release greets its seeds as if an operator had told it to. */
-    bool is_earlier = meet->eir.is_present && !(meet->eir.capabilities & EIR_CAN_INTRODUCTION);
-    return is_own_idea || (is_earlier && !introduction_shows_past(meet));
+    return cluster->formation.membership == MEMBERSHIP_REMOVED;
 }
 
 static void meet_heard(struct cluster *cluster, const struct formation_message *message)

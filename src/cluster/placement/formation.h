@@ -76,9 +76,8 @@ void formation_on_ping(struct cluster *cluster, const struct peer *sender,
 /* A known node has answered a PING: it may turn out to be a member of the cluster to join. */
 void formation_on_answer(struct cluster *cluster, struct peer *peer,
                          const struct cluster_message *message);
-/* Whether this MEET of an unknown node is ignored because no operator has asked for it. */
-bool formation_stays_out(const struct cluster *cluster, const struct cluster_message *meet,
-                         bool is_own_idea);
+/* Whether this node was removed from a cluster, so that only an operator's MEET counts. */
+bool formation_is_removed(const struct cluster *cluster);
 /* EIR_FORMATION from a known Eir node. */
 void formation_on_eir(struct cluster *cluster, struct peer *sender,
                       const struct cluster_message *message);

@@ -37,27 +37,18 @@ time_ms formation_silent_ms(const struct cluster *cluster)
     return scaled_ms(SILENT_MS, plan_size(&cluster->formation.agreement.shape));
 }
 
-/* Whether the peer runs an earlier release, which does not scale the timeouts of cluster formation
- * with the cluster's size, and expects the lists of nodes in every formation message. */
-static bool is_earlier_release(const struct peer *peer)
-{
-    return (peer->eir_capabilities & EIR_CAN_RECOVERY) == 0;
-}
-
 /* Whether to resend this node's cluster formation message to the peer. It is resent after half of
  * the timeout at which the peer would consider this node silent. It is also resent on each new
  * link, since it may have been lost with the old link. */
 static bool is_repeat_due(const struct cluster *cluster, const struct peer *peer)
 {
     if (peer->outbound->number != peer->formation.told_link) return true;
-    time_ms silent_ms = is_earlier_release(peer) ? SILENT_MS : formation_silent_ms(cluster);
-    return cluster->now_ms - peer->formation.told_ms >= silent_ms / 2;
+    return cluster->now_ms - peer->formation.told_ms >= formation_silent_ms(cluster) / 2;
 }
 
 bool formation_reaches(const struct cluster *cluster, const struct peer *peer)
 {
-    return peer != cluster->me && peer->is_eir && (peer->eir_capabilities & EIR_CAN_FORMATION) &&
-           peer_is_placed(peer) && peer_is_connected(peer);
+    return peer != cluster->me && peer->is_eir && peer_is_placed(peer) && peer_is_connected(peer);
 }
 
 static bool is_heard(const struct cluster *cluster, const struct peer *peer)
@@ -120,7 +111,6 @@ static void send_to(struct cluster *cluster, struct peer *peer, bool has_lists,
      * message without them means that the sender has forgotten the members. A founding member that
      * got one would join as a latecomer, and leave its planned slots unserved. */
     ensure(has_lists || formation_is_open(cluster));
-    has_lists |= is_earlier_release(peer);
     struct buffer *payload = has_lists ? &payloads->with_lists : &payloads->brief;
     if (payload->size == 0) encode(cluster, has_lists, payload);
     send_eir(cluster, peer, EIR_FORMATION, buffer_bytes(payload));
@@ -175,6 +165,7 @@ static void send_round(struct cluster *cluster, bool is_change)
     PEERS_EACH(cluster, peer)
     {
         if (!formation_reaches(cluster, peer)) continue;
+        ensure(count > 0);
         bool is_due = is_open && (is_change || is_repeat_due(cluster, peer));
         bool has_lists = (is_round && place++ % count < FANOUT) || (is_change && peer == first) ||
                          (!is_open && first == cluster->me);

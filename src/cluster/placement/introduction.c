@@ -3,7 +3,7 @@
  * The header has no room for them, and other Eir messages pass only between nodes that have met.
  * An introduction travels on the link of the PING, so the asker has it when the PONG arrives and
  * can decide then whether to meet at all. A PONG without one is from a node that has none to give:
- * Valkey, or an earlier release. Members of a running cluster do not send them to each other. */
+ * Valkey. Members of a running cluster do not send them to each other. */
 #include "cluster/placement/introduction.h"
 
 #include "cluster/placement/rules.h"
@@ -22,7 +22,11 @@ static void describe_me(const struct cluster *cluster, struct eir_introduction *
     const struct formation *formation = &cluster->formation;
     const struct plan_shape *shape = &formation->agreement.shape;
     const struct cluster_options *options = &cluster->options;
-    bool has_set = formation->has_agreement;
+    /* A cluster that has formed without a name takes the one that its nodes are given later, or a
+     * node that has lost its files could not return with the others' options. No formation message
+     * can admit that node, so this one describes itself as a member that has joined. */
+    bool is_named_later = !formation_is_open(cluster) && shape->name[0] == 0 && options->name[0];
+    bool has_set = formation->has_agreement && !is_named_later;
     *me = (struct eir_introduction){
         .shards = has_set ? shape->shards : options->shards,
         .replicas_per_shard = has_set ? shape->replicas_per_shard : options->replicas_per_shard,
@@ -54,7 +58,6 @@ static bool is_needed(const struct cluster *cluster, const struct peer *sender,
 {
     ensure(ping->type == MESSAGE_PING || ping->type == MESSAGE_MEET);
     if (IS_CLASSIC(cluster) || !ping->eir.is_present) return false;
-    if (!(ping->eir.capabilities & EIR_CAN_INTRODUCTION)) return false;
     /* While the cluster is forming, this node introduces itself (with the cluster's name, shape and
      * state) only to unknown nodes. Known nodes get the same facts in formation messages. */
     if (formation_is_open(cluster)) return sender == NULL;
@@ -84,7 +87,7 @@ void introduction_send(struct cluster *cluster, struct link *link, const struct 
 void introduction_announce(struct cluster *cluster, struct peer *peer)
 {
     ensure(peer_is_connected(peer));
-    if (peer->eir_capabilities & EIR_CAN_INTRODUCTION) introduce_on(cluster, peer->outbound);
+    if (peer->is_eir) introduce_on(cluster, peer->outbound);
 }
 
 /* Handles a peer's announcement that it has found an existing cluster. This node PINGs the peer as

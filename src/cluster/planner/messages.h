@@ -21,11 +21,9 @@ enum report_flag {
     /* The member has a slot that CLUSTER SETSLOT marked as migrating or importing. REPORT_IS_BUSY
      * is set too. */
     REPORT_HAS_OPEN_SLOT = 1 << 4,
-    REPORT_HAS_NEW_LIMIT = 1 << 5, /* maxmemory has changed since the last reported load */
-    REPORT_SAVES_IMPORTS = 1 << 6, /* the member has yet to save imported slots in a snapshot */
-    /* The member's disk is failing. This flag is sent only to nodes with the capability
-     * EIR_CAN_AGE. */
-    REPORT_HAS_DISK_ALARM = 1 << 7,
+    REPORT_HAS_NEW_LIMIT = 1 << 5,  /* maxmemory has changed since the last reported load */
+    REPORT_SAVES_IMPORTS = 1 << 6,  /* the member has yet to save imported slots in a snapshot */
+    REPORT_HAS_DISK_ALARM = 1 << 7, /* the member's disk is failing */
 };
 
 struct member_state {

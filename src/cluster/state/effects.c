@@ -5,6 +5,7 @@
  * and everything behind it in the step is marked `needs_save`. When that save fails, later packets
  * would still show the state in their headers, so nothing leaves until a save succeeds: it is tried
  * again, at most every SAVE_RETRY_MS, in front of the next packet. */
+#include "base/release.h"
 #include "cluster/state/lease_grant.h"
 #include "cluster/state/rules.h"
 
@@ -119,14 +120,9 @@ static void fill_eir_header(const struct cluster *cluster, struct eir_header *ei
 {
     ensure(cluster->incarnation != 0);
     eir->is_present = true;
-    eir->capabilities = EIR_CAN_EVIDENCE | EIR_CAN_LEASE | EIR_CAN_ELECTION | EIR_CAN_FORMATION |
-                        EIR_CAN_REMEMBER | EIR_CAN_RENEWAL | EIR_CAN_YIELD;
-    eir->capabilities |= EIR_CAN_TRANSFER | EIR_CAN_POSITION | EIR_CAN_SUCCESSOR;
-    eir->capabilities |= EIR_CAN_INTRODUCTION;
-    if (cluster_has_heartbeats(cluster)) eir->capabilities |= EIR_CAN_HEARTBEAT;
-    eir->capabilities |= EIR_CAN_LOGIN | EIR_CAN_CONSENSUS | EIR_CAN_RECOVERY | EIR_CAN_AGE;
-    eir->capabilities |= EIR_CAN_BLOOM | EIR_CAN_SEARCH;
-    if (cluster->facts.has_indexes) eir->capabilities |= EIR_HAS_INDEXES;
+    eir->release = RELEASE;
+    eir->has_heartbeats = cluster_has_heartbeats(cluster);
+    eir->has_indexes = cluster->facts.has_indexes;
     eir->incarnation = cluster->incarnation;
     eir->cluster_id = cluster->cluster_id;
     eir->flags = cluster->me->eir_flags;

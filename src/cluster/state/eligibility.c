@@ -105,8 +105,8 @@ static void describe_peer(const struct cluster *cluster, const struct peer *peer
     else
         candidate->synced = peer->offset > 0 ? SYNCED_YES : SYNCED_UNKNOWN;
     candidate->refuses_failover = (peer->flags & NODE_NOFAILOVER) != 0;
-    candidate->lacks_metadata = cluster->mode->kind == MODE_CONSENSUS && peer->answered_ms != 0 &&
-                                !peer_speaks_consensus(peer);
+    candidate->lacks_metadata =
+        cluster->mode->kind == MODE_CONSENSUS && peer->answered_ms != 0 && !peer->is_eir;
 }
 
 time_ms candidate_age_max_ms(const struct cluster *cluster)

@@ -71,8 +71,7 @@ bool epochs_can_be_voted(const struct cluster *cluster)
     VOTERS_EACH(cluster, peer)
     {
         /* One that has not spoken in this run is waited for. */
-        bool has_spoken = peer->is_eir || peer->answered_ms > 0;
-        able += !has_spoken || (peer->is_eir && (peer->eir_capabilities & EIR_CAN_TRANSFER));
+        able += peer->is_eir || peer->answered_ms == 0;
     }
     ensure(able <= cluster->size);
     return able >= cluster_quorum(cluster);

@@ -128,6 +128,7 @@ struct cluster {
     uint32_t gossip_round;
 
     time_ms foreign_logged_ms;  /* a node of another cluster was last refused */
+    time_ms outdated_logged_ms; /* the same for a node whose release is too old */
     bool is_ok;                 /* cluster_state */
     bool state_is_due;          /* look at it again before the step ends */
     time_ms state_started_ms;

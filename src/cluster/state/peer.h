@@ -157,7 +157,7 @@ struct peer {
     bool has_in_sync_set; /* its shard has one, by the metadata */
     uint8_t vote_right; /* enum vote_right; voters.c */
     uint8_t eir_flags;
-    uint32_t eir_capabilities;
+    bool has_heartbeats, has_indexes; /* from its Eir header */
     uint64_t incarnation; /* from its Eir header; 0: unknown */
     uint64_t in_sync_incarnation; /* of its process in that set; 0: none is */
     uint64_t cluster_id;
@@ -176,6 +176,7 @@ struct peer {
     time_ms created_ms;  /* became known in this run; for handshakes: their start */
     time_ms answered_ms; /* its last answer to a PING, a heartbeat or a renewal, on any link */
     time_ms data_received_ms;
+    time_ms outdated_ms;            /* when it last answered with too old a release; else 0 */
     time_ms reconnect_ms;           /* not before this moment */
     time_ms meet_sent_ms;           /* last repeated MEET */
     time_ms inbound_lost_ms;        /* since when it has no link to us; 0: it has one */
@@ -216,11 +217,6 @@ static inline bool peer_is_voter(const struct peer *peer)
 {
     return peer->vote_right == VOTES_WITH_SLOTS ? peer_has_slots(peer)
                                                 : peer->vote_right == VOTES_BY_METADATA;
-}
-
-static inline bool peer_speaks_consensus(const struct peer *peer)
-{
-    return peer->is_eir && (peer->eir_capabilities & EIR_CAN_CONSENSUS);
 }
 
 /* It has data that a replica must take over: it has slots, or is importing its first one. */

@@ -1,6 +1,6 @@
 /* What the nodes of a shard know of each other's positions (base/position.h).
  *
- * Bus headers have room for the offset only, and Valkey and earlier releases rank by it. So a
+ * Bus headers have room for the offset only, and Valkey ranks by it. So a
  * replica shows 0 there until it is attached to its primary (shown.c), and whole positions travel
  * in EIR_POSITION when they are needed: between siblings before an election, and to a primary that
  * has restarted. */
@@ -36,20 +36,14 @@ struct ranked_copy ranked_copy_of(struct position position, const struct node_id
     return copy;
 }
 
-bool position_is_spoken_by(const struct peer *peer)
-{
-    return peer->is_eir && (peer->eir_capabilities & EIR_CAN_POSITION);
-}
-
 void position_send(struct cluster *cluster, struct peer *peer, enum position_purpose purpose,
                    bool is_eligible)
 {
-    ensure(position_is_spoken_by(peer));
+    ensure(peer->is_eir);
     struct eir_position message = { .primary = peer_shard_primary(cluster->me)->id,
                                     .purpose = (uint8_t)purpose,
                                     .is_eligible = is_eligible,
                                     .position = position_of_me(cluster),
-                                    .is_extended = (peer->eir_capabilities & EIR_CAN_RECOVERY) != 0,
                                     .is_loading = !cluster->positions.has_facts,
                                     .may_recover = election_is_eligible(cluster),
                                     .keeps_files = cluster->options.keeps_files,
@@ -85,13 +79,9 @@ void position_report_put(struct cluster *cluster, struct peer *peer,
                          const struct eir_position *told)
 {
     struct positions *positions = &cluster->positions;
-    struct position_report report = { peer,
-                                      told->position,
-                                      told->is_eligible,
-                                      told->may_recover,
-                                      told->is_loading,
-                                      told->is_extended,
-                                      told->priority };
+    struct position_report report = {
+        peer, told->position, told->is_eligible, told->may_recover, told->is_loading, told->priority
+    };
     peer->loading_ms = told->is_loading ? cluster->now_ms : 0;
     position_report_remove(cluster, peer);
     ensure(positions->report_count < cluster->peer_count);

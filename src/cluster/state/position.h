@@ -26,7 +26,6 @@ struct position_report {
     bool is_eligible;
     bool may_recover; /* the node would stand for election if the recovery chose it */
     bool is_loading;
-    bool has_priority; /* the report has a replica priority; earlier releases send none */
     uint32_t priority;
 };
 
@@ -88,9 +87,6 @@ bool peer_is_in_sync(const struct cluster *cluster, const struct peer *peer);
 bool peer_is_outside_in_sync(const struct cluster *cluster,
                              const struct peer *peer); /* if true, the peer may not take over */
 
-/* Whether the peer understands EIR_POSITION, the bus message that says how recent a node's data
- * are. */
-bool position_is_spoken_by(const struct peer *peer);
 void position_send(struct cluster *cluster, struct peer *peer, enum position_purpose purpose,
                    bool is_eligible);
 

@@ -85,6 +85,16 @@ void slots_unbind_all(struct cluster *cluster, struct peer *owner);
 /* `role` is NODE_PRIMARY or NODE_REPLICA. Who replicates whom is set in roles.c. */
 void peer_set_role(struct cluster *cluster, struct peer *peer, enum node_flag role);
 
+/* A node whose release is too old gets so many node timeouts without a call, to fail over. */
+#define OUTDATED_PAUSE_TIMEOUTS 4
+
+/* Whether the peer answered with too old a release when it was last dialed. */
+static inline bool peer_is_outdated(const struct cluster *cluster, const struct peer *peer)
+{
+    time_ms valid_ms = (OUTDATED_PAUSE_TIMEOUTS + 1) * cluster->options.node_timeout_ms;
+    return peer->outdated_ms != 0 && cluster->now_ms - peer->outdated_ms < valid_ms;
+}
+
 #define PEERS_EACH(cluster, name)                                                                  \
     for (uint32_t name##_at = 0; name##_at < (cluster)->peer_count; name##_at++)                   \
         for (struct peer *name = (cluster)->peers[name##_at]; name != NULL; name = NULL)

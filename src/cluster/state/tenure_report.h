@@ -8,9 +8,9 @@
 
 /* What a node saw of a primary's process. Do not renumber: the bus and nodes.conf use these. */
 enum tenure_state {
-    TENURE_UNKNOWN,        /* no word from the primary's process, or it runs an older Eir release */
-    TENURE_RUNS,           /* the reporting node still hears from the primary's process */
-    TENURE_RAN_UNTIL_STOP, /* the reporting node heard the primary until its own shutdown */
+    TENURE_UNKNOWN,         /* no word from the primary's process */
+    TENURE_RUNS,            /* the reporting node still hears from the primary's process */
+    TENURE_RAN_UNTIL_STOP,  /* the reporting node heard the primary until its own shutdown */
     TENURE_RAN_UNTIL_CRASH, /* the reporter heard the primary until its own crash or power loss */
     TENURE_STOPPED,         /* the primary has announced that it is shutting down */
     TENURE_FAILED,          /* the node saw the primary's process crash or fall silent */

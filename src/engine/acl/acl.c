@@ -87,6 +87,15 @@ bool acl_session_log_in(struct engine *engine, struct session *session, struct b
     return true;
 }
 
+const struct acl_user *acl_log_in(struct engine *engine, struct bytes name, struct bytes password)
+{
+    const struct acl_user *user = acl_users_find(&engine->acl.users, name);
+    if (acl_user_admits(user, password)) return user->takes_any_password ? NULL : user;
+    /* A login under an unknown name may have been meant for a proxy, which has passed it on. */
+    if (user != NULL) engine->acl.log.denied[ACL_DENIED_AUTH]++;
+    return NULL;
+}
+
 void acl_session_assume(struct session *session, const struct acl_user *user)
 {
     session->user = NULL;

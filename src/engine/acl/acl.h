@@ -77,6 +77,9 @@ void acl_session_begin(struct engine *engine, struct session *session);
 /* Returns false, and leaves the session unchanged, if authentication fails. */
 bool acl_session_log_in(struct engine *engine, struct session *session, struct bytes name,
                         struct bytes password);
+/* Checks a login that has no session. Returns NULL unless the password is one of the user's own, so
+ * `nopass` is not enough: protected-mode and bind, which guard such a user, do not apply here. */
+const struct acl_user *acl_log_in(struct engine *engine, struct bytes name, struct bytes password);
 /* Gives a session its user without a password, because another node has authenticated the client.
  * If `user` is NULL, the session has no user and is not restricted. */
 void acl_session_assume(struct session *session, const struct acl_user *user);
@@ -112,6 +115,23 @@ bool acl_call_reads_any_key(const struct call *call);
  * commands of a search index require. */
 bool acl_call_covers_prefixes(const struct call *call, const struct bytes *prefixes, size_t count,
                               enum acl_access access);
+
+/* As a database: a right must hold in all of them. */
+#define ACL_EVERY_DATABASE UINT32_MAX
+
+/* The right to use a command on every key that begins with one of the prefixes. */
+struct acl_prefix_right {
+    const struct command_entry *entry;
+    uint32_t db;
+    const struct bytes *prefixes;
+    size_t prefix_count;
+    enum acl_access access;
+};
+/* Whether one selector of the user gives the whole right. */
+bool acl_user_has_right(const struct acl_user *user, const struct acl_prefix_right *right);
+/* The same for the user on whose behalf a call runs. */
+bool acl_caller_has_right(const struct call *call, const struct acl_prefix_right *right);
+
 bool acl_allows_subscriptions(const struct acl_user *user, const struct session *session);
 /* The client on whose behalf a call runs: its session, or the caller of its script. */
 const struct session *acl_caller(const struct call *call);

@@ -218,6 +218,14 @@ bool acl_call_reads_any_key(const struct call *call)
     return false;
 }
 
+static bool covers_prefixes(const struct acl_selector *selector, const struct bytes *prefixes,
+                            size_t count, enum acl_access access)
+{
+    for (size_t i = 0; i < count && !selector->has_all_keys; i++)
+        if (!acl_words_cover(&selector->keys, prefixes[i], access)) return false;
+    return true;
+}
+
 bool acl_call_covers_prefixes(const struct call *call, const struct bytes *prefixes, size_t count,
                               enum acl_access access)
 {
@@ -226,11 +234,28 @@ bool acl_call_covers_prefixes(const struct call *call, const struct bytes *prefi
     struct acl_request request = request_of(call);
     for (uint32_t i = 0; i < caller->user->granted_count; i++) {
         const struct acl_selector *selector = caller->user->granted[i];
-        size_t covered = selector->has_all_keys ? count : 0;
-        while (covered < count && acl_words_cover(&selector->keys, prefixes[covered], access))
-            covered++;
-        if (covered == count && !check_selector(call->engine, selector, &request).reason)
+        if (covers_prefixes(selector, prefixes, count, access) &&
+            !check_selector(call->engine, selector, &request).reason)
             return true;
     }
     return false;
+}
+
+bool acl_user_has_right(const struct acl_user *user, const struct acl_prefix_right *right)
+{
+    ensure(right->entry != NULL && right->prefix_count > 0);
+    for (uint32_t i = 0; i < user->granted_count; i++) {
+        const struct acl_selector *selector = user->granted[i];
+        if (command_set_has(&selector->commands.allowed, right->entry) &&
+            acl_selector_has_database(selector, right->db) &&
+            covers_prefixes(selector, right->prefixes, right->prefix_count, right->access))
+            return true;
+    }
+    return false;
+}
+
+bool acl_caller_has_right(const struct call *call, const struct acl_prefix_right *right)
+{
+    const struct session *caller = acl_caller(call);
+    return !(caller->flags & SESSION_RESTRICTED) || acl_user_has_right(caller->user, right);
 }

@@ -20,6 +20,7 @@ enum acl_fault {
     ACL_FAULT_TOO_LARGE,
     ACL_FAULT_NO_SUCH_ROLE,
     ACL_FAULT_NOT_FOR_ROLES,
+    ACL_FAULT_NO_REQUIREPASS,
 };
 
 /* The command rules of an ACL selector. A zeroed struct means -@all. */

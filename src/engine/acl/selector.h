@@ -37,6 +37,10 @@ struct acl_terms {
      * of the user, since an ACL file with them would not load in Valkey or in an earlier release.
      * If this pointer is NULL, such rules are errors. */
     struct acl_words *redis_rules;
+    /* In a file, the default user may have the rule `requirepass`, which stands for this password.
+     * The rule sets the flag, and is an error if the pointer is NULL. */
+    struct bytes requirepass;
+    bool *names_requirepass;
 };
 
 void acl_selector_init(struct acl_selector *selector, const struct acl_terms *terms);

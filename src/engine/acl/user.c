@@ -31,6 +31,9 @@ const char *acl_fault_text(enum acl_fault fault)
     case ACL_FAULT_TOO_LARGE: return "The rules of one user must not exceed 64 MiB";
     case ACL_FAULT_NO_SUCH_ROLE: return "The specified role does not exist";
     case ACL_FAULT_NOT_FOR_ROLES: return "A role has no passwords, on, off, reset or roles";
+    case ACL_FAULT_NO_REQUIREPASS:
+        return "The rule requirepass stands for that option, which is not set. Set it, or replace "
+               "the rule by a password or nopass";
     }
     ensure_unreachable();
 }
@@ -209,12 +212,22 @@ static bool word_rule(struct acl_user *user, const struct acl_terms *terms, stru
     return true;
 }
 
+static enum acl_fault requirepass_rule(struct acl_user *user, const struct acl_terms *terms)
+{
+    bool is_default = !user->is_role && bytes_equal(bytes_text(user->name), ACL_DEFAULT_USER);
+    if (!is_default || terms->names_requirepass == NULL) return ACL_FAULT_SYNTAX;
+    if (terms->requirepass.size == 0) return ACL_FAULT_NO_REQUIREPASS;
+    *terms->names_requirepass = true;
+    return password_rule(user, '>', terms->requirepass);
+}
+
 static enum acl_fault rule_apply(struct acl_user *user, const struct acl_terms *terms,
                                  struct bytes rule)
 {
     if (rule.size == 0) return ACL_FAULT_NONE;
     if (user->is_role && is_for_users_only(rule)) return ACL_FAULT_NOT_FOR_ROLES;
     if (names_roles(rule)) return roles_rule(user, terms, bytes_from(rule, 5));
+    if (bytes_is_word(rule, "requirepass")) return requirepass_rule(user, terms);
     char first = rule.data[0];
     if (is_password_sign(first)) {
         enum acl_fault fault = password_rule(user, first, bytes_from(rule, 1));

@@ -1,12 +1,23 @@
 /* Requests of other clients while a script is suspended: they run, wait, or get BUSY. */
 #include "engine/internal.h"
 
+/* The default of busy-reply-threshold. A script that waits for TIME must end under any value. */
+#define TIME_FROZEN_MAX_MS 5000
+
 time_ms busy_from_ms(const struct engine *engine)
 {
     time_ms started_ms = engine->runner.coroutine.started_ms;
     time_ms threshold_ms = engine->settings.busy_threshold_ms;
     bool is_never = threshold_ms == 0 || threshold_ms >= TIME_NEVER - started_ms;
     return is_never ? TIME_NEVER : started_ms + threshold_ms;
+}
+
+bool busy_frees_time(const struct engine *engine)
+{
+    ensure(engine->runner.coroutine.state == COROUTINE_RUNNING);
+    time_ms threshold_ms = engine->settings.busy_threshold_ms;
+    if (threshold_ms == 0 || threshold_ms > TIME_FROZEN_MAX_MS) threshold_ms = TIME_FROZEN_MAX_MS;
+    return (time_ms)((engine->ticks() - engine->request_ticks) / 1000000) >= threshold_ms;
 }
 
 const char *busy_text(const struct engine *engine)

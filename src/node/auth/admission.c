@@ -23,9 +23,6 @@ struct admission {
     struct key_prover prover;
     enum protection protection;
     time_ms warned_ms;
-    /* Counts links opened to verify a peer. Their link numbers are odd, and far above those that
-     * the cluster core assigns. */
-    link_number next_check;
 };
 
 struct link_admission {
@@ -36,11 +33,7 @@ struct link_admission {
     struct address address; /* the address that the peer announced in its last bus header */
     bool has_header;
     bool shows_cluster;
-    bool has_begun; /* authentication, or the check of the peer's address, has begun */
-    bool is_checked;
-    /* If this link was opened to verify the peer of an inbound link, the number of that inbound
-     * link; otherwise 0. */
-    connection_number checks;
+    bool has_begun; /* authentication has begun */
     time_ms created_ms;
     /* When this link, which is not admitted yet, ran out of ways to authenticate; 0: it has not. */
     time_ms held_ms;
@@ -113,7 +106,6 @@ static bool is_overdue(const struct node *node, const struct link_admission *sta
 void admission_receive(struct node *node, struct link *link, struct bytes message)
 {
     struct link_admission *state = state_of(node, link);
-    if (state->checks != 0) return;
     struct buffer out = { 0 };
     state->has_begun = true;
     if (key_round_receive(node, &admission_of(node)->prover, &state->round, message, &out))
@@ -123,35 +115,6 @@ void admission_receive(struct node *node, struct link *link, struct bytes messag
     record_key(node, link);
 }
 
-/* Checks that a peer of release 0.3 knows requirepass. Such a peer does not authenticate on
- * request, but answers an authentication that this node begins. So this opens a separate link,
- * unknown to the cluster core, to the address that the peer announces. */
-static void begin_check(struct node *node, const struct link *link)
-{
-    struct admission *admission = admission_of(node);
-    const struct address *address = &link->admission->address;
-    const char *ip = address->ip[0] != 0 ? address->ip : link->names.remote_ip;
-    struct link *check = node_link_connect(node, CONNECTION_BUS, ip, address->bus_port, false);
-    check->bus_link = UINT64_MAX - 2 * admission->next_check++;
-    check->takes_logins = true;
-    state_of(node, check)->checks = link->number;
-}
-
-/* To verify a peer that has connected, this node opens the link `check` to the peer's announced
- * address. This records whether the same node authenticates there, and returns false when the check
- * is over. The cron then decides whether to admit the peer's own link. */
-static bool review_check(struct node *node, struct link *check)
-{
-    struct link *link = node_link_find(node, check->admission->checks);
-    if (link == NULL || link->is_admitted) return false;
-    if (secret_is_proving(node, check)) return true;
-    const struct auth *proof = secret_proved(node, check, AUTH_BY_PASSWORD);
-    link->admission->is_checked =
-        proof != NULL && node_id_equal(&proof->peer, &link->admission->sender);
-    shorten_hold(node, link->admission);
-    return false;
-}
-
 static void begin_proof(struct node *node, struct link *link)
 {
     struct link_admission *state = link->admission;
@@ -159,64 +122,35 @@ static void begin_proof(struct node *node, struct link *link)
      * middle of being handed to the thread that answers heartbeats. */
     if (state->has_begun || (!node_link_is_outbound(link) && link->is_admitted)) return;
     state->has_begun = true;
-    if (admission_of(node)->protection != PROTECTION_BY_CREDENTIAL)
-        shorten_hold(node, state);
-    else if (link->takes_keys)
+    if (admission_of(node)->protection == PROTECTION_BY_CREDENTIAL && link->is_eir)
         begin_key_round(node, link);
-    else if (!link->takes_logins || !credentials_have_requirepass(node) || is_secured(node, link))
-        shorten_hold(node, state);
-    else if (node_link_is_outbound(link))
-        secret_offer_password(node, link);
     else
-        begin_check(node, link);
+        shorten_hold(node, state);
 }
 
 /* ---- the verdict ---- */
 
-static enum prover prover_of(const struct node *node, const struct link *link)
-{
-    if (link->takes_keys) return PROVER_CURRENT;
-    bool has_same_means = credentials_have_requirepass(node) || node->secret->authenticator.count;
-    return link->takes_logins && has_same_means ? PROVER_CALLED : PROVER_NONE;
-}
-
-static bool is_by(const struct auth *proof, const struct node_id *sender)
-{
-    return proof != NULL && proof->is_proved && node_id_equal(&proof->peer, sender);
-}
-
-static bool is_proved(struct node *node, struct link *link)
-{
-    const struct link_admission *state = link->admission;
-    if (link->takes_keys) return is_by(&state->round.proof, &state->sender);
-    if (is_by(secret_proved(node, link, AUTH_BY_SECRET), &state->sender)) return true;
-    return credentials_have_requirepass(node) &&
-           (state->is_checked ||
-            is_by(secret_proved(node, link, AUTH_BY_PASSWORD), &state->sender));
-}
-
 static enum admission_verdict judge(struct node *node, struct link *link)
 {
     const struct link_admission *state = link->admission;
+    const struct auth *proof = &state->round.proof;
     const char *ip = link->names.remote_ip;
     struct admission_facts facts = {
         .protection = admission_of(node)->protection,
-        .prover = prover_of(node, link),
+        .is_eir = link->is_eir,
         .peer = cluster_acquaintance(node->cluster, link->bus_link, &state->sender),
         .has_key = member_key_find(node, &state->sender) != NULL,
-        .is_proved = is_proved(node, link),
-        .is_proving =
-            node_link_is_outbound(link) && (link->takes_keys ? state->round.proof.phase != AUTH_IDLE
-                                                             : secret_is_proving(node, link)),
+        .is_proved =
+            link->is_eir && proof->is_proved && node_id_equal(&proof->peer, &state->sender),
+        .is_proving = link->is_eir && node_link_is_outbound(link) && proof->phase != AUTH_IDLE,
         .joins_its_cluster = state->shows_cluster && cluster_is_new(node->cluster),
     };
-    /* Checking whether the peer is on a member's host, and whether the cluster stays in classic
-     * mode, takes a walk over all nodes. So each is checked only if admitting the link depends on
+    /* Checking whether the peer is on a member's host, and whether the cluster is open as Valkey's
+     * is, takes a walk over all nodes. So each is checked only if admitting the link depends on
      * it. */
     if (facts.protection == PROTECTION_BY_HOST)
         facts.is_from_member_host = ip_is_loopback(ip) || cluster_has_host(node->cluster, ip);
-    if (!facts.peer.is_known)
-        facts.is_classic_for_good = cluster_is_classic_for_good(node->cluster);
+    if (!facts.peer.is_known) facts.is_open_as_valkey = cluster_is_open_as_valkey(node->cluster);
     return admission_decide(&facts);
 }
 
@@ -231,9 +165,9 @@ static void warn(struct node *node, const struct link *link)
                                    .port = address_port(&state->address, false) };
     if (admission->protection == PROTECTION_BY_HOST)
         node_emit(node, EVENT_JOIN_PROTECTED, .node = stranger);
-    else if (prover_of(node, link) == PROVER_NONE)
+    else if (!link->is_eir)
         node_emit(node, EVENT_JOIN_REFUSED, .node = stranger,
-                  .cause = "run CLUSTER MEET for it on a member, which ends consensus mode");
+                  .cause = "run CLUSTER MEET for it on a member, which means classic mode");
     else
         node_emit(node, EVENT_JOIN_UNPROVED, .node = stranger);
 }
@@ -245,9 +179,9 @@ static void try_to_admit(struct node *node, struct link *link)
     link->is_admitted = is_secured(node, link) || admission_of(node)->protection == PROTECTION_NONE;
     if (link->is_admitted || !(state->has_header || link->is_for_heartbeats)) return;
     link->is_admitted = judge(node, link) < ADMIT_END;
-    /* If a member no longer supports authentication by member key, it was downgraded. Forget its
-     * key, because the links that it opens could never authenticate with that key. */
-    if (link->is_admitted && node_link_is_outbound(link) && !link->takes_keys)
+    /* A member that now runs Valkey could never authenticate its own links with its key, so
+     * forget that. */
+    if (link->is_admitted && node_link_is_outbound(link) && !link->is_eir)
         member_key_remove(node, &state->sender);
 }
 
@@ -259,7 +193,6 @@ bool admission_review(struct node *node, struct link *link)
     if (link->is_admitted && !link->has_unrecorded_key) return true;
     struct link_admission *state = link->admission;
     if (state == NULL || !node_link_is_open_bus(link)) return true;
-    if (state->checks != 0) return review_check(node, link);
     record_key(node, link);
     try_to_admit(node, link);
     if (link->is_admitted || !is_overdue(node, state)) return true;
@@ -305,16 +238,12 @@ void admission_on_connected(struct node *node, struct link *link)
     struct link_admission *state = link->admission;
     if (state == NULL) return;
     restart_clock(node, state);
-    if (state->checks != 0) {
-        secret_offer_password(node, link);
-        return;
-    }
     link->is_admitted |= is_secured(node, link);
     /* Authenticate a heartbeat link by the key that the two members share. Such a link has no bus
-     * header in which the peer could announce support for these keys. Assuming support is safe:
+     * header that could show the peer to be Eir. Assuming that is safe:
      * only a peer that shares a key with this node has to authenticate here. */
     if (link->is_for_heartbeats && !link->is_admitted) {
-        link->takes_keys = true;
+        link->is_eir = true;
         begin_proof(node, link);
     }
 }
@@ -325,14 +254,16 @@ bool admission_on_header(struct node *node, struct link *link,
     ensure(!message->is_light);
     if (link->is_admitted && admission_of(node)->protection == PROTECTION_NONE) return true;
     struct link_admission *state = state_of(node, link);
-    if (state->checks != 0) return false;
     /* Admission to the bus holds for one sender id per link. So reject a change of the id while the
      * link awaits admission, and check an admitted link again if its id changes. */
     if (!state->has_header || !node_id_equal(&state->sender, &message->sender)) {
         if (state->has_header && !link->is_admitted) return false;
         if (link->is_admitted) suspend(node, link);
-        state->is_checked = false;
     }
+    /* A stranger's link may have been admitted while the cluster was still open. */
+    if (link->is_admitted && message->type == MESSAGE_MEET && !node_link_is_outbound(link) &&
+        cluster_peer_find(node->cluster, &message->sender) < 0)
+        suspend(node, link);
     if (!link->is_admitted) {
         state->has_header = true;
         state->sender = message->sender;
@@ -361,7 +292,7 @@ bool admission_lets_out(const struct node *node, const struct link *link,
 const char *admission_unproved(const struct link *link)
 {
     const struct link_admission *state = link->admission;
-    if (state == NULL || state->checks != 0) return NULL;
+    if (state == NULL) return NULL;
     bool has_failed = state->round.has_failed || (state->has_header && !link->is_admitted);
     return has_failed ? "password or cluster-secret" : NULL;
 }
@@ -386,10 +317,10 @@ static void prove_again(struct node *node, struct link *link)
     struct node_id id;
     state->round.is_current = link->has_unrecorded_key = false;
     if (!node_link_is_outbound(link) && !cluster_link_peer(node->cluster, link->bus_link, &id)) {
-        state->round.proof.is_proved = state->is_checked = false;
+        state->round.proof.is_proved = false;
         suspend(node, link);
     }
-    if (link->takes_keys && !link->is_for_heartbeats && !secret_blocks(node, link))
+    if (link->is_eir && !link->is_for_heartbeats && !secret_blocks(node, link))
         begin_key_round(node, link);
 }
 

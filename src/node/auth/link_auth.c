@@ -211,23 +211,16 @@ bool secret_is_proving(const struct node *node, const struct link *link)
 {
     const struct link_secret *secret = link->secret;
     if (secret != NULL && secret->password.proof.phase != AUTH_IDLE) return true;
-    if (node->secret->authenticator.count == 0 || !link->takes_logins) return false;
+    if (node->secret->authenticator.count == 0 || !link->is_eir) return false;
     return secret == NULL || secret->version != node->secret->version || secret->awaited_ms != 0;
 }
 
 void secret_prove_password(struct node *node, struct link *link, enum auth_kind kind)
 {
-    ensure(link->takes_logins);
+    ensure(link->is_eir);
     struct password_round *round = round_of(secret_of(node, link), kind);
     ensure(round->proof.is_caller);
     struct buffer out = { 0 };
     auth_begin(&round->proof, password_for(node, round), &out);
     secret_send(node, link, &out);
-}
-
-void secret_offer_password(struct node *node, struct link *link)
-{
-    if (node->config->requirepass.size == 0 || !link->takes_logins) return;
-    if (link->secret == NULL || link->secret->password.proof.phase == AUTH_IDLE)
-        secret_prove_password(node, link, AUTH_BY_PASSWORD);
 }

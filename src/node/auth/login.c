@@ -3,7 +3,7 @@
  *
  * Every bus link proves knowledge of cluster-secret by challenge and response. When a ticket is
  * needed, a further such exchange proves knowledge of requirepass. The key that two members share
- * (member_keys.h) cannot replace that proof: release 0.3 has no such keys, and a key may be derived
+ * (member_keys.h) cannot replace that proof: a key may be derived
  * from a former password. Each end remembers which password was proved, so CONFIG SET requirepass
  * need not be announced to the other end. */
 #include "node/auth/login.h"
@@ -39,7 +39,7 @@ static bool try_link(struct node *node, struct login *login, struct link *link,
 {
     if (!link->is_admitted || secret_is_proving(node, link)) return false;
     if (make_ticket(login, secret_proved(node, link, AUTH_BY_SECRET), peer)) return true;
-    if (node->config->requirepass.size == 0 || !link->takes_logins) return true;
+    if (node->config->requirepass.size == 0 || !link->is_eir) return true;
     if (make_ticket(login, secret_proved(node, link, AUTH_BY_PASSWORD), peer)) return true;
     if (login->has_asked) {
         /* The peer's password differs from this node's. If the two shared a password earlier, a
@@ -66,9 +66,6 @@ bool login_prepare(struct node *node, struct login *login, const struct node_id 
     time_ms waited_ms = node_waited_ms(node, login->since_ms);
     struct link *link = node_link_to_peer(node, peer);
     if (link == NULL) return waited_ms >= LINK_TIMEOUT_MS;
-    /* Use no login ticket to export slots to an earlier release, which accepts tickets for
-     * replication but not for slot imports. */
-    if (purpose == LOGIN_EXPORTS && !link->takes_logins) return true;
     return try_link(node, login, link, peer, purpose) || waited_ms >= SECRET_ROUND_MS;
 }
 
@@ -138,7 +135,7 @@ static bool has_requirepass(const struct node *node)
 const struct auth *login_find_key(struct node *node, const struct node_id *peer, time_ms *asked_ms)
 {
     struct link *link = node_link_to_peer(node, peer);
-    if (link == NULL || !link->takes_logins) return NULL;
+    if (link == NULL || !link->is_eir) return NULL;
     enum auth_kind kind = has_requirepass(node) ? AUTH_BY_PASSWORD : AUTH_BY_PRIMARYAUTH;
     const struct auth *proof = secret_proved(node, link, AUTH_BY_SECRET);
     if (proof == NULL) proof = secret_proved(node, link, kind);

@@ -21,9 +21,13 @@ static const char *parse(struct bytes text, struct authenticator *into)
     for (size_t at = 0; at < text.size; at++) {
         size_t start = at;
         while (at < text.size && !isspace((unsigned char)text.data[at])) at++;
-        if (at == start) continue;
+        struct bytes value = bytes_of(text.data + start, at - start);
+        /* Files that were concatenated have a byte order mark each. The first value, which nodes
+         * prove, must stay as every release reads it. */
+        if (into->count > 0) value = text_skip_bom(value);
+        if (value.size == 0) continue;
         if (into->count == VALUES_MAX) return "cluster-secret holds two values at most";
-        sha256(bytes_of(text.data + start, at - start), into->secrets[into->count++]);
+        sha256(value, into->secrets[into->count++]);
     }
     return NULL;
 }

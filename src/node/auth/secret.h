@@ -92,13 +92,11 @@ size_t secret_count_unproved(const struct node *node);
  * are still current; else NULL. */
 struct auth *secret_proved(struct node *node, struct link *link, enum auth_kind kind);
 /* Whether this node is proving, or about to prove, the cluster secret or requirepass on an outbound
- * link. False for peers without EIR_CAN_LOGIN: release 0.1 would never answer. */
+ * link. False for Valkey, which would never answer. */
 bool secret_is_proving(const struct node *node, const struct link *link);
 /* Starts to prove to the peer of an outbound bus link that this node knows a password. The peer
- * must have the capability EIR_CAN_LOGIN. */
+ * must run Eir. */
 void secret_prove_password(struct node *node, struct link *link, enum auth_kind kind);
-/* Starts proving to the peer that this node knows requirepass, unless unset or already begun. */
-void secret_offer_password(struct node *node, struct link *link);
 
 extern const struct service secret_service;
 

@@ -552,9 +552,7 @@ static bool bus_note_sender(struct node *node, struct link *link,
     if (message->eir.is_present) link->speaks_eir = true;
     if (message->is_light) return true;
     link->has_spoken = true;
-    link->takes_logins = message->eir.is_present && message->eir.capabilities & EIR_CAN_LOGIN;
-    link->takes_keys = message->eir.is_present && message->eir.capabilities & EIR_CAN_RECOVERY;
-    link->takes_additions = message->eir.is_present && message->eir.capabilities & EIR_CAN_AGE;
+    link->is_eir = message->eir.is_present;
     return admission_on_header(node, link, message);
 }
 
@@ -570,10 +568,30 @@ static bool bus_authenticate(struct node *node, struct link *link, struct bytes 
     return true;
 }
 
+/* The core names the sender and closes the link. No admission comes first, because such a release
+ * may be unable to prove a credential, and would be refused without the cure. */
+static void bus_refuse_outdated(struct node *node, struct link *link,
+                                struct cluster_message *message)
+{
+    connection_number number = link->number;
+    if (link->names.is_tls) wire_swap_ports(message);
+    struct cluster_event event = bus_event(node, CLUSTER_RECEIVED);
+    event.link = link->bus_link;
+    event.message = message;
+    bus_step(node, &event);
+    message_destroy(message);
+    link = node_link_find(node, number);
+    if (link != NULL) bus_cut(node, link);
+}
+
 /* A whole message, and what the codec made of it, which may be NULL. False as above. */
 static bool bus_admit(struct node *node, struct link *link, struct bytes bytes,
                       struct cluster_message *message)
 {
+    if (message != NULL && message_is_outdated(message)) {
+        bus_refuse_outdated(node, link, message);
+        return false;
+    }
     bool stays = message == NULL || bus_note_sender(node, link, message);
     bool may_pass = !admission_holds(node, link) && !secret_has_waiting(link);
     if (stays && may_pass && !auth_is_message(bytes))

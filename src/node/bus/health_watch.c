@@ -107,10 +107,8 @@ static void update_own_report(const struct node *node, struct health_watch *watc
 
 static void send_report(struct node *node, struct link *link, const struct health_report *report)
 {
-    struct health_report sent = *report;
-    if (!link->takes_additions) sent.unacked.count = 0;
     struct buffer message = { 0 };
-    health_report_write(&sent, node->clock.now_ms, &message);
+    health_report_write(report, node->clock.now_ms, &message);
     if (admission_holds(node, link))
         secret_queue(node, link, buffer_bytes(&message));
     else
@@ -171,23 +169,22 @@ static void tell_changes(struct node *node, struct health_watch *watch)
     watch->told.unacked = watch->own.unacked;
     for (uint32_t place = 0; place < node->links.count; place++) {
         struct link *link = node->links.items[place];
-        if (!node_link_is_open_bus(link) || !link->takes_health) continue;
-        if (is_news_to_all || link->takes_additions) send_report(node, link, &watch->told);
+        if (node_link_is_open_bus(link) && link->takes_health)
+            send_report(node, link, &watch->told);
     }
 }
 
 void health_watch_greet(struct node *node, struct link *link, const struct cluster_message *message)
 {
     if (link->takes_health || node_link_is_outbound(link) || message->type > MESSAGE_MEET) return;
-    if (!message->eir.is_present || !(message->eir.capabilities & EIR_CAN_RECOVERY)) return;
+    if (!message->eir.is_present) return;
     if (node_id_is_none(&message->sender) || cluster_peer_find(node->cluster, &message->sender) < 0)
         return;
     struct health_watch *watch = node->health;
     update_own_report(node, watch);
     tell_changes(node, watch);
     link->takes_health = true;
-    if (link->takes_additions ? !is_empty(&watch->told) : watch->told.kind != PROBLEM_NONE)
-        send_report(node, link, &watch->told);
+    if (!is_empty(&watch->told)) send_report(node, link, &watch->told);
 }
 
 /* ---- the others' reports ---- */

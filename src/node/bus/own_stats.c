@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "cluster/view.h"
+#include "keyspace/hidden.h"
 #include "node/backup/last.h"
 #include "node/core/permit.h"
 #include "node/core/state.h"
@@ -12,11 +13,12 @@
 #include "repl/replica.h"
 #include <stdio.h>
 
+/* Keys of slots that are being imported are left out, since their owner still counts them. */
 static uint64_t count_keys(const struct keyspace *keyspace)
 {
     uint64_t count = 0;
     for (uint32_t db = 0; keyspace != NULL && db < keyspace_database_count(keyspace); db++)
-        count += keyspace_count(keyspace, db);
+        count += keyspace_shown_count(keyspace, db);
     return count;
 }
 
@@ -111,7 +113,6 @@ void own_stats_gather(const struct node *node, struct node_stats *stats)
         .is_loading = node_is_loading(node),
         .stream = stream_phase_of(node),
         .synced_key_count = count_keys(node->follow->incoming),
-        .has_details = true,
         .details = details_of(node),
     };
     const char *problem = permit_why_not_serving(node);

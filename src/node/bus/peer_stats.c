@@ -103,13 +103,12 @@ static void align_rows(const struct node *node, struct peer_table *table)
     table->count = count;
 }
 
-/* A peer with the capability EIR_CAN_LOGIN also answers questions for statistics. Valkey and
- * earlier releases are sent nothing. */
+/* Valkey is sent nothing. */
 static bool may_ask(const struct node *node, const struct link *link)
 {
     bool is_outbound = node_link_is_outbound(link);
-    return node_link_is_open_bus(link) && is_outbound && link->takes_logins &&
-           !link->is_for_heartbeats && !admission_holds(node, link);
+    return node_link_is_open_bus(link) && is_outbound && link->is_eir && !link->is_for_heartbeats &&
+           !admission_holds(node, link);
 }
 
 static time_ms urgency_of(const struct row *row, time_ms now_ms)
@@ -148,10 +147,7 @@ static void ask_round(struct node *node, struct peer_table *table, size_t size)
             rank(chosen, count, size, (struct ranked_peer){ link, row, urgency_of(row, now_ms) });
     }
     for (size_t i = 0; i < count; i++) {
-        /* Ask for detailed statistics only if the peer supports them. `takes_keys` shows that,
-         * because authentication by member keys came in the same release. */
-        struct stats_question question = { .wants_details = chosen[i].link->takes_keys,
-                                           .known_event_id = chosen[i].row->known_event_id };
+        struct stats_question question = { .known_event_id = chosen[i].row->known_event_id };
         struct buffer message = { 0 };
         stats_write_question(&question, &message);
         send_message(node, chosen[i].link, &message);
@@ -204,20 +200,14 @@ const struct peer_events *peer_stats_events(struct node *node)
 
 /* ---- receiving ---- */
 
-static void answer(struct node *node, struct link *link, const struct stats_question *question,
-                   bool takes_indexes)
+static void answer(struct node *node, struct link *link, const struct stats_question *question)
 {
     struct node_stats stats;
     own_stats_gather(node, &stats);
-    stats.has_details = question->wants_details;
-    if (!link->takes_additions) {
-        stats.details.page_port = 0;
-        stats.has_standby = false;
-    }
     struct buffer events = { 0 }, indexes = { 0 }, message = { 0 };
-    if (takes_indexes) stored_write_shares(node->catalog, node->keyspace, &indexes);
+    stored_write_shares(node->catalog, node->keyspace, &indexes);
     stats.indexes = buffer_bytes(&indexes);
-    if (question->wants_details) peer_events_write(node->events, question->known_event_id, &events);
+    peer_events_write(node->events, question->known_event_id, &events);
     stats_write_answer(&stats, buffer_bytes(&events), &message);
     buffer_fini(&events);
     buffer_fini(&indexes);
@@ -231,7 +221,7 @@ void peer_stats_receive(struct node *node, struct link *link, struct bytes messa
     if (index < 0) return;
     struct stats_question question;
     if (stats_read_question(message, &question) == ERR_NONE) {
-        answer(node, link, &question, !cluster_peer_lacks_search(node->cluster, (size_t)index));
+        answer(node, link, &question);
         return;
     }
     struct row *row = find_row(node, node->peer_table, index);

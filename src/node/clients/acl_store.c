@@ -1,9 +1,13 @@
 /* The ACL store: moves users between the engine and the files that keep them.
  *
  * Only the engine's users are in force. The configuration holds `user` lines, unparsed, only during
- * startup and CONFIG REWRITE. */
+ * startup and CONFIG REWRITE.
+ *
+ * A line that gives the default user a password overrides requirepass. So no line is written with
+ * the password of requirepass, or a later change of that option would have no effect. */
 #include "node/clients/acl_store.h"
 
+#include "base/digest.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/text.h"
@@ -14,6 +18,8 @@
 struct acl_store {
     uint64_t requirepass_sets; /* counts the changes of requirepass applied to the default user */
     bool is_open_to_all; /* anyone can connect without a password, and a warning has been logged */
+    bool follows_requirepass; /* the default user's password is not one that a line spells out */
+    struct buffer stored_requirepass; /* what a restart would read, as far as this node knows */
 };
 
 static struct acl_store *users_of(const struct node *node)
@@ -23,6 +29,10 @@ static struct acl_store *users_of(const struct node *node)
 
 #define ACL_FILE_MAX    (256 * MIB)
 #define RULES_SHOWN_MAX 20 /* the most ignored ACL rules that one log line lists */
+#define OPEN_DESPITE_PASSWORD                                                                      \
+    "a password is set (requirepass, EIR_PASSWORD or EIR_PASSWORD_FILE), and the line 'user "      \
+    "default' lets everybody in without one: delete that line, or replace its nopass by the word " \
+    "requirepass"
 
 static struct bytes requirepass_of(const struct node *node)
 {
@@ -35,6 +45,14 @@ static struct acl_user *create_unnamed_default(const struct node *node)
 {
     struct acl_terms terms = acl_terms_of(node->engine);
     return acl_user_create_default(NULL, requirepass_of(node), &terms);
+}
+
+/* Whether this is a default user that needs no password, although requirepass is set. Valkey then
+ * admits every client, which an operator who set requirepass does not expect. */
+static bool contradicts(const struct acl_user *user, struct bytes requirepass)
+{
+    return user != NULL && bytes_equal(bytes_text(user->name), ACL_DEFAULT_USER) &&
+           acl_user_is_open(user) && requirepass.size > 0;
 }
 
 void acl_store_check_exposure(struct node *node)
@@ -53,8 +71,10 @@ void acl_store_check_exposure(struct node *node)
 static void acl_store_follow_config(struct node *node, enum config_stage stage, uint32_t areas)
 {
     if (stage != CONFIG_STAGE_FINAL) return;
-    if (users_of(node)->requirepass_sets != node->config->requirepass_sets)
+    if (users_of(node)->requirepass_sets != node->config->requirepass_sets) {
         acl_require_password(node->engine, requirepass_of(node));
+        users_of(node)->follows_requirepass = true;
+    }
     users_of(node)->requirepass_sets = node->config->requirepass_sets;
     acl_store_check_exposure(node);
 }
@@ -74,10 +94,9 @@ static void warn_of_default(const struct node *node, bool has_declared)
     const struct acl_user *user = engine_acl(node->engine)->default_user;
     struct bytes requirepass = requirepass_of(node);
     if (acl_user_is_open(user) && has_declared)
-        log_warning("WARNING: the default user is open: it needs no password%s, and every client "
+        log_warning("WARNING: the default user is open: it needs no password, and every client "
                     "that connects has its permissions. Give it a password, or declare 'user "
-                    "default off'",
-                    requirepass.size > 0 ? " although requirepass is set" : "");
+                    "default off'");
     else if (requirepass.size > 0 && !acl_user_admits(user, requirepass))
         log_warning(
             "The value of requirepass is ignored: the passwords in the line 'user default ...' "
@@ -110,19 +129,97 @@ static void install_users(struct node *node, struct acl_users *users)
     acl_store_check_exposure(node);
 }
 
+/* The terms for lines of a file. Reading such lines fills in the last two arguments. */
+static struct acl_terms terms_of_files(const struct node *node, struct acl_words *redis_rules,
+                                       bool *names_requirepass)
+{
+    struct acl_terms terms = acl_terms_of(node->engine);
+    terms.redis_rules = redis_rules;
+    terms.requirepass = requirepass_of(node);
+    terms.names_requirepass = names_requirepass;
+    return terms;
+}
+
+static void note_lines(const struct node *node, const struct acl_users *users,
+                       const struct acl_terms *terms)
+{
+    warn_of_redis_rules(terms->redis_rules);
+    users_of(node)->follows_requirepass =
+        *terms->names_requirepass || acl_users_find(users, ACL_DEFAULT_USER) == NULL;
+}
+
+/* --- writing lines ----------------------------------------------------------------------- */
+
+static void note_stored_requirepass(const struct node *node, struct bytes password)
+{
+    buffer_clear(&users_of(node)->stored_requirepass);
+    buffer_append(&users_of(node)->stored_requirepass, password);
+}
+
+/* Whether this is the default user that a start with this requirepass makes without any line. */
+static bool is_implied(const struct node *node, const struct acl_user *user,
+                       struct bytes requirepass)
+{
+    if (user != engine_acl(node->engine)->default_user) return false;
+    struct acl_terms terms = acl_terms_of(node->engine);
+    struct acl_user *unnamed = acl_user_create_default(NULL, requirepass, &terms);
+    bool is_same = acl_user_fingerprint(unnamed) == acl_user_fingerprint(user);
+    acl_user_destroy(unnamed);
+    return is_same;
+}
+
+/* Copies a line of ACL LIST, with the rule `requirepass` in place of that password's hash. */
+static void append_with_rule(struct buffer *into, struct bytes line, struct bytes requirepass)
+{
+    uint8_t digest[SHA256_SIZE];
+    char hash[1 + 2 * SHA256_SIZE] = "#";
+    sha256(requirepass, digest);
+    digest_hex(digest, sizeof(digest), hash + 1);
+    size_t count = 0;
+    for (struct bytes word; bytes_next_part(&line, ' ', &word); count++) {
+        if (count > 0) buffer_append_byte(into, ' ');
+        bool is_hash = bytes_equal(word, bytes_of(hash, sizeof(hash)));
+        buffer_append(into, is_hash ? BYTES("requirepass") : word);
+    }
+}
+
+/* Prints a user's line for a start that reads `requirepass`. Returns false if it needs none. */
+static bool print_line(const struct node *node, const struct acl_user *user,
+                       struct bytes requirepass, struct buffer *into)
+{
+    bool follows = user == engine_acl(node->engine)->default_user && user->is_on &&
+                   users_of(node)->follows_requirepass;
+    if (follows && is_implied(node, user, requirepass)) return false;
+    /* CONFIG SET has removed the password, but a start that reads it shall ask for it again. */
+    if (follows && requirepass_of(node).size == 0 && is_implied(node, user, BYTES_EMPTY))
+        return false;
+    follows = follows && requirepass.size > 0;
+    if (contradicts(user, requirepass))
+        log_warning("A start with the saved users will fail, because " OPEN_DESPITE_PASSWORD);
+    struct buffer line = { 0 };
+    acl_user_print(user, follows ? &line : into);
+    if (follows) append_with_rule(into, buffer_bytes(&line), requirepass);
+    buffer_fini(&line);
+    return true;
+}
+
 /* --- the ACL file ------------------------------------------------------------------------ */
 
 bool acl_store_read(const struct node *node, struct acl_users *users, struct buffer *errors)
 {
     const char *path = node->config->aclfile;
     struct acl_words redis_rules = { 0 };
-    struct acl_terms terms = acl_terms_of(node->engine);
-    terms.redis_rules = &redis_rules;
+    bool names_requirepass = false;
+    struct acl_terms terms = terms_of_files(node, &redis_rules, &names_requirepass);
     struct buffer text = { 0 };
     enum err err = disk_read_whole(node->options.disk, path, ACL_FILE_MAX, &text);
     bool is_read = !err && acl_users_read(users, &terms, path, buffer_bytes(&text), errors);
     buffer_fini(&text);
-    if (is_read) warn_of_redis_rules(&redis_rules);
+    if (is_read && contradicts(acl_users_find(users, ACL_DEFAULT_USER), requirepass_of(node))) {
+        buffer_printf(errors, "%s: " OPEN_DESPITE_PASSWORD ". ", path);
+        is_read = false;
+    }
+    if (is_read) note_lines(node, users, &terms);
     acl_words_fini(&redis_rules);
     if (err)
         buffer_printf(errors, "Error loading ACLs, opening file '%s': %s", path,
@@ -145,7 +242,13 @@ bool acl_store_load(struct node *node, struct buffer *errors)
 enum err acl_store_save(struct node *node)
 {
     struct buffer text = { 0 };
-    acl_users_print(&engine_acl(node->engine)->users, &text);
+    struct bytes requirepass = buffer_bytes(&users_of(node)->stored_requirepass);
+    /* A password of CONFIG SET is saved only if a restart would otherwise have none. */
+    if (requirepass.size > 0 && requirepass_of(node).size > 0) requirepass = requirepass_of(node);
+    const struct acl_user **sorted = acl_users_listed(&engine_acl(node->engine)->users);
+    for (size_t i = 0; sorted[i] != NULL; i++)
+        if (print_line(node, sorted[i], requirepass, &text)) buffer_append_byte(&text, '\n');
+    memory_free(sorted);
     /* Refuse to write an ACL file that is too large for the next start to read. */
     enum err err = ERR_TOO_LARGE;
     if (text.size <= ACL_FILE_MAX)
@@ -209,14 +312,6 @@ static struct acl_user *create_declared(const struct config_user *line,
     return NULL;
 }
 
-/* Whether this is a default user that needs no password, although requirepass is set. Valkey then
- * admits every client, which an operator who set requirepass does not expect. */
-static bool contradicts_requirepass(const struct node *node, const struct acl_user *user)
-{
-    return bytes_equal(bytes_text(user->name), ACL_DEFAULT_USER) && acl_user_is_open(user) &&
-           requirepass_of(node).size > 0;
-}
-
 static bool line_read(const struct node *node, const struct config_user *line,
                       const struct acl_terms *terms, struct acl_users *users)
 {
@@ -224,9 +319,8 @@ static bool line_read(const struct node *node, const struct config_user *line,
     struct acl_user *user = create_declared(line, terms, &error.reason);
     if (user != NULL) {
         acl_users_put(users, user);
-        if (!contradicts_requirepass(node, user)) return true;
-        buffer_append_text(&error.reason, "requirepass is set, and this line lets everybody in "
-                                          "without a password: remove one of them");
+        if (!contradicts(user, requirepass_of(node))) return true;
+        buffer_append_text(&error.reason, OPEN_DESPITE_PASSWORD);
     }
     struct buffer report = { 0 };
     config_user_print_redacted(line, &error.text);
@@ -242,15 +336,15 @@ static bool lines_load(struct node *node)
     struct config_users *lines = &node->config->users;
     struct acl_users users = { 0 };
     struct acl_words redis_rules = { 0 };
-    struct acl_terms terms = acl_terms_of(node->engine);
-    terms.redis_rules = &redis_rules;
+    bool names_requirepass = false;
+    struct acl_terms terms = terms_of_files(node, &redis_rules, &names_requirepass);
     /* A user's line may refer to ACL roles. The lines of roles are sorted first, so every role is
      * in `users` before a user needs it. */
     terms.roles = &users;
     bool is_read = true;
     for (size_t i = 0; i < lines->count && is_read; i++)
         is_read = line_read(node, &lines->items[i], &terms, &users);
-    if (is_read) warn_of_redis_rules(&redis_rules);
+    if (is_read) note_lines(node, &users, &terms);
     acl_words_fini(&redis_rules);
     if (is_read) install_users(node, &users);
     acl_users_fini(&users);
@@ -262,6 +356,7 @@ static bool load_at_start(struct node *node, char *why)
 {
     struct buffer errors = { 0 };
     users_of(node)->requirepass_sets = node->config->requirepass_sets;
+    note_stored_requirepass(node, requirepass_of(node));
     bool is_read =
         node->config->aclfile[0] != '\0' ? acl_store_load(node, &errors) : lines_load(node);
     if (errors.size > 0)
@@ -275,20 +370,20 @@ static bool load_at_start(struct node *node, char *why)
 static void lines_of_users(const struct node *node, struct config *config)
 {
     const struct acl *acl = engine_acl(node->engine);
-    struct acl_user *unnamed = create_unnamed_default(node);
-    bool is_plain = acl_user_fingerprint(unnamed) == acl_user_fingerprint(acl->default_user);
-    acl_user_destroy(unnamed);
     /* If an ACL rule has removed the default user's password, requirepass is not written: the next
      * start would refuse a file in which the two contradict each other. */
-    if (contradicts_requirepass(node, acl->default_user)) config->requirepass.size = 0;
+    if (contradicts(acl->default_user, requirepass_of(node)) &&
+        !config->requirepass.is_from_elsewhere)
+        config->requirepass.size = 0;
+    struct bytes requirepass = config_secret_bytes(&config->requirepass);
 
     const struct acl_user **sorted = acl_users_listed(&acl->users);
     struct buffer text = { 0 };
     for (size_t i = 0; sorted[i] != NULL; i++) {
         buffer_clear(&text);
-        acl_user_print(sorted[i], &text);
+        if (!print_line(node, sorted[i], requirepass, &text)) continue;
         struct config_user *line = config_users_add_line(&config->users, buffer_bytes(&text));
-        line->is_implied = is_plain && sorted[i] == acl->default_user;
+        line->is_implied = is_implied(node, sorted[i], requirepass_of(node));
     }
     buffer_fini(&text);
     memory_free(sorted);
@@ -301,6 +396,7 @@ enum err acl_store_rewrite_config(struct node *node, bool writes_all)
     if (has_users) lines_of_users(node, config);
     enum err err = config_rewrite(config, node->options.disk, writes_all);
     if (!err && has_users) acl_saved(node->engine);
+    if (!err) note_stored_requirepass(node, config_secret_bytes(&config->requirepass));
     config_destroy(config);
     return err;
 }
@@ -310,9 +406,15 @@ static enum err acl_store_open(struct node *node, char *why)
     return load_at_start(node, why) ? ERR_NONE : ERR_INVALID;
 }
 
+static void acl_store_destroy(struct node *node)
+{
+    buffer_fini(&users_of(node)->stored_requirepass);
+}
+
 const struct service acl_store_service = {
     .name = "acl_store",
     .size = sizeof(struct acl_store),
     .open = acl_store_open,
+    .destroy = acl_store_destroy,
     .configure = acl_store_follow_config,
 };

@@ -1,6 +1,7 @@
 /* Applies another node's record of an index at a primary, whose replicas must then do the same. */
 #include "node/core/index_copy.h"
 
+#include "base/text.h"
 #include "node/core/events.h"
 #include "node/core/indexes.h"
 #include "node/core/state.h"
@@ -52,8 +53,8 @@ bool indexes_take_logged(struct node *node, struct call *call, const struct inde
     enum index_taken taken = indexes_take(node, call, record, &error);
     if (taken != INDEX_NOT_TAKEN) return taken == INDEX_TAKEN;
     struct buffer name = { 0 };
-    buffer_append_quoted(&name,
-                         bytes_of(record->argv[0].data, MIN(record->argv[0].size, NAME_SHOWN_MAX)));
+    text_append_quoted(&name,
+                       bytes_of(record->argv[0].data, MIN(record->argv[0].size, NAME_SHOWN_MAX)));
     node_emit(node, EVENT_INDEXES_DROPPED, .count = 1, .quote = buffer_bytes(&name),
               .cause = error.text, .is_cause_private = true);
     buffer_fini(&name);

@@ -2,7 +2,7 @@
 #ifndef EIR_NODE_CORE_INDEX_COPY_H
 #define EIR_NODE_CORE_INDEX_COPY_H
 
-#include "base/index_record.h"
+#include "index_format/record.h"
 
 struct call;
 struct node;

@@ -36,7 +36,7 @@ void index_mirror_fini(struct index_mirror *mirror)
 
 bool index_mirror_serves(const struct node *node, const struct follower_view *view)
 {
-    return node->config->search.peers_have_module && view->may_lack_bloom && !view->is_eir;
+    return node->config->search.peers_have_module && view->may_lack_types;
 }
 
 static bool is_same(const struct sent_index *sent, const struct catalog_entry *entry)

@@ -6,7 +6,8 @@
  * changes nothing on a node that has its index. */
 #include "node/core/indexes.h"
 
-#include "base/index_time.h"
+#include "base/text.h"
+#include "index_format/time.h"
 #include "node/core/events.h"
 #include "node/core/index_mirror.h"
 #include "node/core/state.h"
@@ -19,7 +20,7 @@
 
 struct indexes {
     struct buffer list; /* the records that the last snapshot has borrowed for its header */
-    int64_t time;       /* see base/index_time.h */
+    int64_t time;       /* see index_format/time.h */
     bool owes_repeat;
     bool has_warned; /* the log names the present replicas that take no index */
     struct index_mirror mirror;
@@ -37,10 +38,9 @@ bool indexes_exist(const struct node *node)
 
 /* ---- Replicas that take no index ---- */
 
-/* Search came with the same release as Bloom filters, which a replica announces. */
 static bool may_lack_search(const struct follower_view *view)
 {
-    return view->may_lack_bloom;
+    return view->may_lack_types;
 }
 
 static void warn_if_lacking(void *node, const struct follower_view *view)
@@ -207,7 +207,7 @@ static void add_failure(struct failures *failures, struct bytes name,
                         const struct search_error *error)
 {
     if (failures->count++ > 0) return;
-    buffer_append_quoted(&failures->name, bytes_of(name.data, MIN(name.size, NAME_SHOWN_MAX)));
+    text_append_quoted(&failures->name, bytes_of(name.data, MIN(name.size, NAME_SHOWN_MAX)));
     failures->error = *error;
 }
 

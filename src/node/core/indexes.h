@@ -30,8 +30,8 @@ void indexes_propagate_all(struct node *node, struct call *call);
 /* Drops all indexes, and propagates that. */
 void indexes_drop_all(struct node *node, struct call *call);
 
-/* When the definitions last changed (base/index_time.h). A new time is propagated, and must follow
- * the records that it stands for, since a stream may end anywhere. */
+/* When the definitions last changed (index_format/time.h). A new time is propagated, and must
+ * follow the records that it stands for, since a stream may end anywhere. */
 int64_t indexes_time(const struct node *node);
 void indexes_set_time(struct node *node, struct call *call, int64_t time);
 /* The present time, or else the first that is later than this node's and than `after`. */
@@ -39,7 +39,7 @@ int64_t indexes_next_time(const struct call *call, int64_t after);
 /* A restore has changed the definitions, so their time advances, if they have one. */
 void indexes_note_restore(struct call *call);
 
-/* Applies a record (base/index_record.h) from the primary or the AOF. */
+/* Applies a record (index_format/record.h) from the primary or the AOF. */
 void indexes_replay(const struct call *call, struct bytes text);
 /* The same for a command of RediSearch or valkey-search. False: it defines no index. */
 bool indexes_replay_foreign(const struct call *call);

@@ -69,16 +69,10 @@ struct link {
     bool is_for_heartbeats; /* BUS: the peer serves this link on its responder thread */
     link_number bus_link;   /* on a bus link: the number by which the cluster core knows the link */
     bool speaks_eir;        /* on a bus link: a message has shown that the peer runs Eir */
-    /* On a bus link: the peer has sent its capabilities. On a client link: the client has sent any
+    /* On a bus link: the peer has sent a full header. On a client link: the client has sent any
      * bytes. */
     bool has_spoken;
-    bool takes_logins; /* bus links: the peer supports logins between members (EIR_CAN_LOGIN) */
-    /* BUS: the peer has the capability EIR_CAN_RECOVERY, so it can authenticate with the key that
-     * two members share. */
-    bool takes_keys;
-    /* BUS: the peer has the capability EIR_CAN_AGE, so it accepts additional fields in light
-     * messages. */
-    bool takes_additions;
+    bool is_eir;      /* BUS: the peer's last full header was that of Eir */
     bool is_admitted; /* BUS: the peer's messages may reach the cluster core (auth/admission.h) */
     /* BUS: the peer has proved a member key, which is stored once the peer is a known node. */
     bool has_unrecorded_key;
@@ -184,7 +178,7 @@ struct link *node_link_create(struct node *node, enum connection_kind kind);
 struct link *node_link_connect(struct node *node, enum connection_kind kind, const char *host,
                                uint16_t port, bool is_tls);
 struct link *node_link_find(const struct node *node, connection_number number);
-/* Returns this node's outbound bus link to a peer that has announced its capabilities, or NULL. */
+/* Returns this node's outbound bus link to a peer that has sent a full header, or NULL. */
 struct link *node_link_to_peer(const struct node *node, const struct node_id *peer);
 /* Changes a link between CLIENT and RELAYED. The new kind's service gets its inputs from now on. */
 void node_link_change_kind(struct node *node, struct link *link, enum connection_kind kind);

@@ -71,12 +71,14 @@ static struct bloom_parameters bloom_defaults_of(const struct config_bloom_defau
                                       .expansion = (uint32_t)defaults->expansion };
 }
 
-static struct bloom_rules bloom_rules_of(const struct config_bloom *bloom)
+static struct bloom_rules bloom_rules_of(const struct config *config)
 {
+    const struct config_bloom *bloom = &config->bloom;
     return (struct bloom_rules){
         .kind = bloom->module == CONFIG_BLOOM_VALKEY ? BLOOM_VALKEY : BLOOM_REDIS,
         .has_random_seed = bloom->has_random_seed,
         .size_max = (uint64_t)bloom->size_max_bytes,
+        .maxmemory = (uint64_t)config->maxmemory_bytes,
         .defaults[BLOOM_REDIS] = bloom_defaults_of(&bloom->redis, BLOOM_REDIS_RATIO),
         .defaults[BLOOM_VALKEY] = bloom_defaults_of(&bloom->valkey, fraction_of(bloom->ratio)),
     };
@@ -101,7 +103,7 @@ struct value_rules options_value_rules(const struct node *node)
         .stream_node_max_entries = (size_t)config->stream_node_max_entries,
         .json_depth_max = (unsigned)config->json.max_path_limit,
         .json_size_max = (size_t)config->json.max_document_size_bytes,
-        .bloom = bloom_rules_of(&config->bloom),
+        .bloom = bloom_rules_of(config),
     };
 }
 
@@ -355,7 +357,7 @@ void options_apply(struct node *node, uint32_t areas)
         keyspace_set_clock(node->keyspace, is_lfu(config) ? KEYSPACE_CLOCK_LFU : KEYSPACE_CLOCK_LRU,
                            (uint32_t)config->lfu_log_factor,
                            (uint32_t)config->lfu_decay_time_minutes);
-    if (areas & CONFIG_AREA_ENCODING) {
+    if (areas & (CONFIG_AREA_ENCODING | CONFIG_AREA_MEMORY)) {
         struct value_rules values = options_value_rules(node);
         keyspace_set_value_rules(node->keyspace, &values);
     }

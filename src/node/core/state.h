@@ -121,8 +121,7 @@ struct node {
     /* The data have a replication position, because the node has loaded one, has synced, or has
      * been a primary. */
     bool has_lineage;
-    bool has_data_files;    /* a snapshot or a nodes.conf existed at startup */
-    bool has_had_libraries; /* this node has had a function library at some time (repl/compat.c) */
+    bool has_data_files; /* a snapshot or a nodes.conf existed at startup */
     bool permit_is_stale;
     /* The cluster is a standby, or yields to one: not even a primary changes keys by itself. */
     bool is_standby;

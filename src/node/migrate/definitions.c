@@ -1,7 +1,7 @@
 /* Definitions of search indexes go ahead of the keys, so that the target indexes each key as it
  * arrives, and answers queries from the moment that it owns the slots.
  *
- * Each record is sent as CLUSTER SYNCSLOTS CAPA index <record>, which release 0.5 ignores. Later
+ * Each record is sent as CLUSTER SYNCSLOTS CAPA index <record>. Later
  * changes follow among the writes. The target takes only what no command would bring it: all
  * indexes while it has no slots, and those of a pinned database that is moving. */
 #include "node/migrate/definitions.h"

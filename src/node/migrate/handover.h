@@ -1,6 +1,6 @@
 /* Slot handover: the slots of a migration change their owner with the consent of a majority of
  * voters (cluster/election/transfer.c), or in consensus mode by a commit. If the source, the target
- * or that majority runs Valkey or an older Eir, Valkey's rule applies: the source's grant suffices,
+ * or that majority runs Valkey, Valkey's rule applies: the source's grant suffices,
  * and the target takes a new epoch without a vote. */
 #ifndef EIR_NODE_MIGRATE_HANDOVER_H
 #define EIR_NODE_MIGRATE_HANDOVER_H

@@ -320,7 +320,7 @@ static void write_slot(struct buffer *into, unsigned slot)
 }
 
 /* Writes CLUSTER SYNCSLOTS ESTABLISH, which begins a slot migration. The argument PINNED is added
- * if the migration has pinned databases. Valkey and older Eir releases reject that argument, which
+ * if the migration has pinned databases. Valkey rejects that argument, which
  * keeps such a database from being migrated to them. */
 void slot_job_write_establish(struct buffer *into, const struct slot_job *job)
 {

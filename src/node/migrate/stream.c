@@ -53,8 +53,8 @@ static struct entry_commands *begin_key(struct slot_stream *stream,
     return cursor;
 }
 
-/* Queues a long string value by reference, without copying it. If the key is written to before the
- * string is sent, that write makes a copy. */
+/* Queues a string that is too short for pieces by reference, without copying it. If the key is
+ * written to before the string is sent, that write makes a copy. */
 static size_t encode_shared(struct slot_stream *stream, const struct entry *entry,
                             struct shared *shared)
 {

@@ -256,7 +256,6 @@ static void review_peer(struct node *node, struct proxy_peer *peer, size_t index
     cluster_peer_view(node->cluster, index, &view);
     peer->is_witness = view.is_witness;
     peer->is_voter = view.is_voter;
-    peer->lacks_additions = view.lacks_additions;
     peer->why_not = why_not_used(peer, &view, metadata);
     peer->why_no_part = group->mode == MODE_CONSENSUS ? peer->why_not : why_doubted(&view);
     peer->lacks_search = cluster_peer_lacks_search(node->cluster, index);

@@ -160,8 +160,7 @@ static const char *why_left_out(const struct proxy_peer *peer, const struct requ
     if (peer == NULL) return "the slot has no owner";
     if (peer->why_not != NULL || part->slot != PART_NO_SLOT) return peer->why_not;
     if (peer->verdict >= VERDICT_LATE && peer->silent_ms != 0) return "the node does not answer";
-    bool is_too_old = peer->lacks_additions && part->request->flags & FORWARD_ADDITION;
-    return is_too_old ? "the node runs an earlier release" : NULL;
+    return NULL;
 }
 
 static struct proxy_hop *find_hop(struct node *node, struct proxy_client *client,
@@ -719,4 +718,5 @@ void forward_fini(struct node *node, struct proxy_client *client)
     list_remove(&client->in_broadcasts);
     buffer_fini(&client->written);
     buffer_fini(&client->found);
+    buffer_fini(&client->queued_replies);
 }

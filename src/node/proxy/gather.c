@@ -136,7 +136,7 @@ static void finish(struct node *node, struct gather *gather)
 
 /* ---- a gather's turn ----------------------------------------------------------------------- */
 
-/* Valkey takes no hop, and release 0.5 would run no part. No shard is asked then, so that a write
+/* Valkey takes no hop. No shard is asked then, so that a write
  * does not reach only some of them. */
 static bool has_foreign_member(const struct proxy *proxy, const struct gather *gather)
 {

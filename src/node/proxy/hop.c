@@ -285,14 +285,12 @@ static void parked_ended(struct node *node, struct proxy_hop *hop, enum hop_end 
 static const struct hop_user parked_hops = { parked_opened, parked_take, NULL, parked_ended };
 
 /* When a client leaves, keeps its connection to a member for reuse by the next client, whose
- * HOP_STATE message replaces the session's state at the member. A member of an earlier release
- * would keep the former client's port and last write, so a connection to such a member is
- * closed. */
+ * HOP_STATE message replaces the session's state at the member. */
 void proxy_hop_park(struct node *node, struct proxy_hop *hop)
 {
     bool is_clean = hop->phase == HOP_OPEN && list_is_empty(&hop->sent) && !hop->is_watching &&
                     !hop->is_ending && !hop->is_tracking && hop->link->input.size == 0;
-    if (!is_clean || hop->peer->lacks_additions || node->effects == NULL || node->is_stopping) {
+    if (!is_clean || node->effects == NULL || node->is_stopping) {
         proxy_hop_destroy(node, hop);
         return;
     }

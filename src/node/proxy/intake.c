@@ -205,11 +205,6 @@ static enum offer forward_keyless(const struct intake *intake, int32_t slot)
     return forward_call(intake, slot, flags_of_row(intake) | FORWARD_NAMES_SLOT | FORWARD_ALONE);
 }
 
-static bool has_whole_pairs(const struct command_route *route, uint32_t argc)
-{
-    return route->key_step == 0 || (argc - 1) % route->key_step == 0;
-}
-
 static enum offer forward_keys(const struct intake *intake)
 {
     const struct call *call = intake->call;
@@ -217,13 +212,14 @@ static enum offer forward_keys(const struct intake *intake)
     uint32_t flags = flags_of_row(intake);
     if (keys.slot < 0) return forward_keyless(intake, slot_for_keyless(intake));
     if (!keys.is_crossing) return forward_call(intake, keys.slot, flags);
-    if (intake->route->key_step == 0) return refuse_in_database(intake, error_proxy_unsplittable);
+    struct split_command command = { intake->route, call->argv, call->argc, 0 };
+    bool is_well_formed = split_is_well_formed(&command);
+    if (intake->route->key_step == 0 || (is_well_formed && split_has_condition(&command)))
+        return refuse_in_database(intake, error_proxy_unsplittable);
     if (!(flags & FORWARD_PARALLEL)) return refuse_in_database(intake, error_proxy_cross_slot);
-    if (!has_whole_pairs(intake->route, call->argc))
-        return refuse(intake, "ERR wrong number of arguments for '%s' command");
+    if (!is_well_formed) return refuse(intake, "ERR wrong number of arguments for '%s' command");
     if (must_wait(intake, flags)) return OFFER_WAITS;
     struct request_draft *draft = &intake->node->proxy->draft;
-    struct split_command command = { intake->route, call->argv, call->argc, 0 };
     split_commands(draft, &command, 1, BYTES_EMPTY, BYTES_EMPTY);
     return add(intake, proxy_request_create(draft), flags, MERGE_PLAN);
 }
@@ -255,7 +251,7 @@ static bool looks_for_script(const struct intake *intake)
     if (must_wait(intake, FORWARD_ALONE)) return true;
     hop_message_write(&(struct hop_message){ .type = HOP_FIND_SCRIPT, .text = digest },
                       &node->proxy->draft.text);
-    return look_up(intake, REACH_MEMBERS, FORWARD_ADDITION, MERGE_ANY) == OFFER_WAITS;
+    return look_up(intake, REACH_MEMBERS, 0, MERGE_ANY) == OFFER_WAITS;
 }
 
 /* ---- transactions -------------------------------------------------------------------------- */
@@ -263,8 +259,9 @@ static bool looks_for_script(const struct intake *intake)
 static enum offer queue(const struct intake *intake)
 {
     enum route_kind kind = intake->route->kind;
-    if (!intake->route->is_queued) return refuse(intake, error_proxy_in_transaction);
-    if (kind >= ROUTE_SCAN && !is_pinned(intake))
+    uint32_t db = (uint32_t)intake->call->session->queue_db;
+    if (intake->route->queued == QUEUED_NOWHERE) return refuse(intake, error_proxy_in_transaction);
+    if (kind >= ROUTE_SCAN && !keyspace_is_pinned(intake->node->keyspace, db))
         return refuse_in_database(intake, error_proxy_whole_database);
     return run_here(intake, OFFER_UNCHECKED);
 }
@@ -279,31 +276,34 @@ static enum offer watch(const struct intake *intake)
     return forward_call(intake, keys.slot, FORWARD_ALONE | FORWARD_WATCHES);
 }
 
-/* Returns false if a queued command may not stand in a transaction that is split. */
-static bool collect_queued(const struct intake *intake, struct split_command *commands)
+/* Collects the commands that primaries run, and returns their number. Returns 0 if one of them may
+ * not stand in a transaction that is split. */
+static size_t collect_queued(const struct intake *intake, struct split_command *commands)
 {
+    size_t count = 0;
     const struct session *session = intake->call->session;
     for (const struct queued_command *queued = session->queue_first; queued != NULL;
          queued = queued->next) {
         const struct command_route *route = route_find(&intake->node->proxy->routes, queued->entry);
+        if (!route_is_sent(route)) continue;
         struct slot_keys keys = refusal_slot_of(intake->node->engine, (uint32_t)session->db,
                                                 queued->entry, queued->argv, queued->argc);
-        if (!route->is_cache || keys.slot < 0 || !has_whole_pairs(route, queued->argc))
-            return false;
-        if (keys.is_crossing && route->key_step == 0) return false;
-        *commands++ = (struct split_command){ route, queued->argv, queued->argc, keys.slot };
+        struct split_command command = { route, queued->argv, queued->argc, keys.slot };
+        if (!route->is_cache || keys.slot < 0 || !split_is_well_formed(&command)) return 0;
+        if (keys.is_crossing && (route->key_step == 0 || split_has_condition(&command))) return 0;
+        commands[count++] = command;
     }
-    return true;
+    return count;
 }
 
 static enum offer split_transaction(const struct intake *intake, uint32_t flags)
 {
     const struct call *call = intake->call;
-    uint32_t count = call->session->queue_count;
     if (flags & FORWARD_WATCHED || multi_has_conditions(call))
         return refuse_in_database(intake, error_proxy_unsplittable);
-    struct split_command *commands = memory_alloc(count * sizeof(*commands));
-    bool can_split = collect_queued(intake, commands);
+    struct split_command *commands = memory_alloc(call->session->queue_count * sizeof(*commands));
+    size_t count = collect_queued(intake, commands);
+    bool can_split = count > 0;
     if (!can_split || !(flags & FORWARD_PARALLEL)) {
         memory_free(commands);
         return refuse_in_database(intake,
@@ -347,7 +347,8 @@ static enum offer forward_transaction(const struct intake *intake, int32_t slot,
     if (!has_sources) write_message(text, HOP_NO_SOURCE);
     write_message(text, HOP_MULTI);
     for (queued = call->session->queue_first; queued != NULL; queued = queued->next)
-        resp_write_command(text, queued->argc, queued->argv);
+        if (route_is_sent(route_find(&intake->node->proxy->routes, queued->entry)))
+            resp_write_command(text, queued->argc, queued->argv);
     resp_write_command(text, call->argc, call->argv);
     return add_whole(intake, slot, flags);
 }
@@ -355,21 +356,34 @@ static enum offer forward_transaction(const struct intake *intake, int32_t slot,
 /* A transaction can use an index only if that has one owner, which is the owner of its name. */
 static int32_t slot_for_keyless_transaction(const struct intake *intake)
 {
-    for (const struct queued_command *queued = intake->call->session->queue_first;
-         queued != NULL && !is_pinned(intake); queued = queued->next)
+    struct node *node = intake->node;
+    uint32_t db = (uint32_t)intake->call->session->db;
+    for (const struct queued_command *queued = intake->call->session->queue_first; queued != NULL;
+         queued = queued->next) {
+        if (route_find(&node->proxy->routes, queued->entry)->kind == ROUTE_INDEX &&
+            keyspace_is_pinned(node->keyspace, db))
+            return (int32_t)pinned_slot(db);
         if (queued->entry->flags & CMD_NAMES_INDEX)
             return (int32_t)key_slot(queued->argv[command_index_place(queued->entry)]);
+        db = database_after(node->keyspace, db, queued->entry, queued->argv, queued->argc);
+    }
     return slot_for_keyless(intake);
 }
 
-static enum offer exec(const struct intake *intake)
+static enum offer send_transaction(const struct intake *intake)
 {
     const struct proxy_client *client = intake->client;
     struct session *session = client->session;
-    if (must_wait(intake, FORWARD_ALONE)) return OFFER_WAITS;
-    if (!(session->flags & SESSION_MULTI) || multi_is_lost(session)) return OFFER_UNCHECKED;
-
     uint32_t flags = flags_of_row(intake);
+    const struct command_entry *change = NULL;
+    for (const struct queued_command *queued = session->queue_first; queued != NULL;
+         queued = queued->next) {
+        const struct command_route *route = route_find(&intake->node->proxy->routes, queued->entry);
+        if (change != NULL && route->queued != QUEUED_HERE)
+            return refuse_with(intake, error_proxy_late_change, change->name);
+        if (route->changes_hop) change = queued->entry;
+        if (route->queued != QUEUED_AT_PRIMARY) flags |= FORWARD_INCOMPLETE | FORWARD_ALONE;
+    }
     if (session->queue_flags_any & (CMD_WRITE | CMD_MAY_REPLICATE)) flags |= FORWARD_WRITES;
     struct slot_keys keys = refusal_slot_of_call(intake->call);
     if (client->watch_hop != 0) {
@@ -384,7 +398,28 @@ static enum offer exec(const struct intake *intake)
     }
     enum offer offer = keys.is_crossing ? split_transaction(intake, flags)
                                         : forward_transaction(intake, keys.slot, flags);
-    if (offer == OFFER_TAKEN) multi_discard(intake->node->engine, session);
+    if (offer == OFFER_TAKEN && !(flags & FORWARD_INCOMPLETE))
+        multi_discard(intake->node->engine, session);
+    return offer;
+}
+
+static enum offer exec(const struct intake *intake)
+{
+    struct node *node = intake->node;
+    const struct session *session = intake->call->session;
+    if (must_wait(intake, FORWARD_ALONE)) return OFFER_WAITS;
+    enum offer offer = OFFER_UNCHECKED;
+    if (session->flags & SESSION_MULTI && !multi_is_lost(session)) {
+        const struct queued_command *question =
+            queued_next_question(node, intake->client, intake->has_found);
+        if (question != NULL) {
+            resp_write_command(&node->proxy->draft.text, question->argc, question->argv);
+            return look_up(intake, REACH_MEMBERS, 0,
+                           route_find(&node->proxy->routes, question->entry)->merge);
+        }
+        offer = send_transaction(intake);
+    }
+    if (offer != OFFER_TAKEN) queued_forget_replies(node, intake->client);
     return offer;
 }
 
@@ -575,15 +610,6 @@ static enum offer ping(const struct intake *intake)
     return asks_primary ? forward_keys(intake) : change_connection(intake);
 }
 
-static enum offer track(const struct intake *intake)
-{
-    const struct proxy *proxy = intake->node->proxy;
-    for (size_t i = 0; i < proxy->peer_count && call_arg_is(intake->call, 2, "on"); i++)
-        if (proxy->peers[i]->lacks_additions && !proxy->peers[i]->is_witness)
-            return refuse(intake, error_proxy_tracking);
-    return change_connection(intake);
-}
-
 /* Applies a proxy client's new CLIENT TRACKING mode. In broadcast mode the client gets its OK only
  * when all primaries that answer have its key prefixes. */
 bool intake_take_tracking(struct call *call, const struct tracking_mode *mode)
@@ -600,15 +626,12 @@ bool intake_take_tracking(struct call *call, const struct tracking_mode *mode)
 
 /* Handles a proxy client's command about the cluster, such as CLUSTER SLOTS. With proxy-announce
  * the reply depends only on options, so this node answers even while it loads data or runs a
- * script. The command is refused inside MULTI, because a transaction runs on a primary, where
- * proxy-announce may not be set. */
+ * script. */
 static enum offer ask_about_cluster(const struct intake *intake)
 {
     if (!call_sees_announced_proxy(intake->call))
         return refuse(intake, "ERR This instance has cluster support disabled");
     if (intake->route->kind == ROUTE_NO_CLUSTER) return refuse(intake, error_proxy_refused);
-    if (intake->call->session->flags & SESSION_MULTI)
-        return refuse(intake, error_proxy_in_transaction);
     return run_here(intake, OFFER_UNCHECKED);
 }
 
@@ -629,7 +652,7 @@ static enum offer follow_route(const struct intake *intake)
     case ROUTE_HERE: return run_here(intake, OFFER_DECLINED);
     case ROUTE_PING: return ping(intake);
     case ROUTE_PUBLISH: return publish(intake);
-    case ROUTE_TRACKING: return track(intake);
+    case ROUTE_TRACKING: return change_connection(intake);
     case ROUTE_SUBSCRIBE: return subscribe(intake);
     case ROUTE_USERS: return change_shared(intake, SHARED_USERS);
     case ROUTE_OPTIONS: return set_options(intake);

@@ -8,6 +8,7 @@
  *   forward.c        sends a client's parts, and sends them again
  *   tracking.c       CLIENT TRACKING on a client's hops
  *   replies.c        passes the replies on, in order
+ *   queued.c         the commands of a transaction that its primary does not answer
  *   gather.c         this node's own commands for several primaries (gather.h)
  *   pool.c           the pooled hops that carry their parts
  *   fanout.c         requests for several members; what WAIT is about
@@ -21,6 +22,7 @@
 #ifndef EIR_NODE_PROXY_INTERNAL_H
 #define EIR_NODE_PROXY_INTERNAL_H
 
+#include "base/memory.h"
 #include "engine/intercept.h"
 #include "node/core/state.h"
 #include "node/proxy/protocol.h"
@@ -56,6 +58,17 @@ static inline void proxy_peer_note_question(struct proxy_peer *peer, time_ms sin
     if (peer->silent_ms != 0 || peer->is_myself) return;
     peer->silent_ms = since_ms;
     peer->accepts = false;
+}
+
+/* Accounts for `change` bytes of replies that the proxy buffers for a client. They count as the
+ * client's output, and no key is evicted to make room for them. */
+static inline void replies_count_kept(struct node *node, struct proxy_client *client,
+                                      int64_t change)
+{
+    client->session->intercept.reply_bytes += (size_t)change;
+    memory_waits(MEMORY_REPLIES, change);
+    /* Report added reply bytes as output, so that the client's output limits are checked. */
+    if (change > 0) session_has_output(node->engine, client->session);
 }
 
 /* ---- hop.c ---- */
@@ -137,6 +150,18 @@ struct proxy_peer *proxy_peer_of(const struct proxy *proxy, const struct request
 /* Returns a slot whose primary is likely to answer, for a request that any primary can run. */
 int32_t proxy_any_slot(const struct proxy *proxy);
 
+/* ---- queued.c ---- */
+
+/* Returns the next command of the client's transaction for which all members must be asked, or
+ * NULL. `has_found`: they have just answered the one that was returned last. */
+const struct queued_command *queued_next_question(struct node *node, struct proxy_client *client,
+                                                  bool has_found);
+void queued_forget_replies(struct node *node, struct proxy_client *client);
+/* Ends the client's transaction, for which the primary has sent `reply`. If it has run there, runs
+ * its other commands. Writes the reply to EXEC. */
+void queued_complete(struct node *node, struct proxy_client *client, struct bytes reply,
+                     struct resp_writer *writer);
+
 /* ---- fanout.c ---- */
 
 /* Adds to `proxy->draft` a part for each primary with the digest of its slots, and one more if a
@@ -171,7 +196,6 @@ void gathers_review(struct node *node);
  * request that leaves it, and destroys the request. */
 void replies_expect(struct proxy_client *client, const struct proxy_request *request);
 void replies_release(struct node *node, struct proxy_client *client, struct proxy_request *request);
-void replies_count_kept(struct node *node, struct proxy_client *client, int64_t change);
 /* The next three functions answer the part of a request that is meant for one node, and may destroy
  * the whole request. An empty `reply` leaves that node out of the merged reply. */
 void replies_answer(struct node *node, struct proxy_client *client, struct request_part *part,

@@ -46,6 +46,42 @@ static bool take_number(struct bytes *rest, enum resp_type type, int64_t *number
     return head.number >= 0;
 }
 
+/* ---- errors -------------------------------------------------------------------------------- */
+
+/* Whether a part of a write has certainly changed nothing. Two errors come after the write. */
+static bool is_refusal(struct bytes reply)
+{
+    return is_error(reply) && !bytes_starts_with(reply, BYTES("-UNCONFIRMED ")) &&
+           !bytes_starts_with(reply, BYTES("-IOERR "));
+}
+
+static bool is_error_code(struct bytes word)
+{
+    for (size_t i = 0; i < word.size; i++)
+        if (word.data[i] < 'A' || word.data[i] > 'Z') return false;
+    return true;
+}
+
+/* Writes the error of a write of which one part has got `refusal`, while another may have run.
+ * Libraries send a request again if its error has a code such as LOADING or READONLY, and some look
+ * for those anywhere in the text. So the codes in the refusal are quoted in lower case. */
+static void write_partly_run(struct bytes refusal, struct resp_writer *writer)
+{
+    struct bytes aborted = BYTES("EXECABORT Transaction discarded because of: ");
+    struct bytes rest = bytes_trim(bytes_from(refusal, 1)), word;
+    if (bytes_starts_with(rest, aborted)) rest = bytes_from(rest, aborted.size);
+    struct buffer text = { 0 };
+    buffer_append_text(&text, error_proxy_partial);
+    while (bytes_next_part(&rest, ' ', &word)) {
+        bool is_code = is_error_code(word);
+        buffer_append_byte(&text, ' ');
+        for (size_t i = 0; i < word.size; i++)
+            buffer_append_byte(&text, is_code ? (char)(word.data[i] - 'A' + 'a') : word.data[i]);
+    }
+    resp_error_bytes(writer, buffer_bytes(&text));
+    buffer_fini(&text);
+}
+
 /* ---- numbers ------------------------------------------------------------------------------- */
 
 /* Takes the next value of each reply, and writes their sum or minimum. If the values are not
@@ -178,11 +214,12 @@ static bool write_by_key(const uint32_t *command, struct merge_reader *readers,
 /* Merges the replies to one command that was split by slot. `pieces` is scratch space, with room
  * for one reply of each part. */
 static bool merge_command(const uint32_t *command, struct merge_reader *readers,
-                          struct bytes *pieces, struct resp_writer *writer)
+                          struct bytes *pieces, bool may_write, struct resp_writer *writer)
 {
     enum merge merge = command[0];
     struct replies replies = { pieces, 0 };
     struct bytes error = BYTES_EMPTY;
+    bool has_run = false;
     for (uint32_t i = 0; i < command[1]; i++) {
         struct merge_reader *reader = &readers[command[2 + i]];
         int64_t count;
@@ -190,10 +227,15 @@ static bool merge_command(const uint32_t *command, struct merge_reader *readers,
         reader->taken = command;
         if (!take_value(&reader->rest, &reader->piece)) return false;
         pieces[replies.count++] = reader->piece;
+        has_run |= !is_refusal(reader->piece);
         if (is_error(reader->piece))
             error = reader->piece;
         else if (merge == MERGE_BY_KEY && !take_number(&reader->piece, RESP_ARRAY, &count))
             return false;
+    }
+    if (may_write && merge != MERGE_BY_KEY && has_run && error.size > 0 && is_refusal(error)) {
+        write_partly_run(error, writer);
+        return true;
     }
     if (error.size > 0 || merge == MERGE_NONE) {
         output_append(writer->output, error.size > 0 ? error : pieces[0]);
@@ -219,7 +261,8 @@ static bool follow_plan(const struct proxy_request *request, struct replies repl
     struct output_mark mark = resp_begin(writer);
     size_t count = 0;
     for (size_t at = 0; is_valid && at < request->plan_count; at += 2 + request->plan[at + 1]) {
-        is_valid = merge_command(request->plan + at, readers, replies.items, writer);
+        is_valid = merge_command(request->plan + at, readers, replies.items,
+                                 request->flags & FORWARD_WRITES, writer);
         count++;
     }
     if (is_transaction) resp_end_array(writer, mark, count);
@@ -250,41 +293,43 @@ static bool merge_values(const struct proxy_request *request, struct replies rep
     ensure_unreachable();
 }
 
-/* Replies to a forwarded request with the error of its failed part. Clients take the proxy's own
- * errors to mean that nothing has run. So if a write has partly run, a remark that says so is
- * appended. */
-static void write_error(const struct proxy_request *request, const struct request_part *failed,
-                        struct output *output)
+/* Replies to a request of which a part has failed. A client takes a refusal to mean that nothing
+ * has run, so a write gets one only if that holds for all its parts. A member's own error says more
+ * than the proxy's, and is preferred. */
+static void write_error(const struct proxy_request *request, struct resp_writer *writer)
 {
-    struct bytes error = buffer_bytes(&failed->reply);
+    const struct request_part *refused = NULL, *doubted = NULL;
     bool has_run = request->flags & FORWARD_RAN_BEFORE;
-    for (uint32_t i = 0; i < request->part_count; i++) has_run |= !request->parts[i].has_failed;
-    if (failed->has_failed && has_run && request->flags & FORWARD_WRITES) {
-        output_append(output, bytes_of(error.data, error.size - strlen("\r\n")));
-        output_append(output, bytes_text(error_proxy_partly_run));
-        error = BYTES("\r\n");
+    for (uint32_t i = 0; i < request->part_count; i++) {
+        const struct request_part *part = &request->parts[i];
+        struct bytes reply = buffer_bytes(&part->reply);
+        if (reply.size == 0) continue;
+        has_run |= !is_refusal(reply);
+        if (is_refusal(reply) && (refused == NULL || refused->has_failed)) refused = part;
+        if (is_error(reply) && !is_refusal(reply)) doubted = part;
     }
-    output_append(output, error);
+    ensure(refused != NULL || doubted != NULL);
+    if (refused != NULL && has_run && request->flags & FORWARD_WRITES)
+        write_partly_run(buffer_bytes(&refused->reply), writer);
+    else
+        output_append(writer->output, buffer_bytes(&(refused != NULL ? refused : doubted)->reply));
 }
 
 void merge_replies(const struct proxy_request *request, struct resp_writer *writer, uint64_t random)
 {
     struct replies replies = { memory_alloc(request->part_count * sizeof(struct bytes)), 0 };
-    const struct request_part *failed = NULL;
+    bool has_error = false;
     for (uint32_t i = 0; i < request->part_count; i++) {
-        const struct request_part *part = &request->parts[i];
-        struct bytes reply = buffer_bytes(&part->reply);
+        struct bytes reply = buffer_bytes(&request->parts[i].reply);
         if (reply.size == 0) continue;
-        if (!is_error(reply))
-            replies.items[replies.count++] = reply;
-        else if (failed == NULL || failed->has_failed)
-            failed = part;
+        has_error |= is_error(reply);
+        if (!is_error(reply)) replies.items[replies.count++] = reply;
     }
-    ensure(failed != NULL || replies.count > 0);
+    ensure(has_error || replies.count > 0);
     /* A member that is busy or loading is treated as if it did not answer. */
     bool is_tolerated = request->reach >= REACH_MEMBERS && request->merge != MERGE_NONE;
-    if (failed != NULL && !(is_tolerated && replies.count > 0)) {
-        write_error(request, failed, writer->output);
+    if (has_error && !(is_tolerated && replies.count > 0)) {
+        write_error(request, writer);
     } else {
         struct output_mark mark = output_mark(writer->output);
         if (!merge_values(request, replies, writer, random)) {

@@ -22,8 +22,6 @@ enum hop_message_type {
     /* The proxy cannot supply the script that the next request needs. If the receiving node lacks
      * that script, it replies NOSCRIPT. */
     HOP_NO_SOURCE,
-    /* HOP_TRACK to HOP_FIND_SCRIPT exist since release 0.5. An earlier release closes the hop when
-     * it gets one of them, so key tracking never fails unnoticed. */
     /* Sets the hop's CLIENT TRACKING mode to `number` (bits of enum track_flag). For BCAST, each
      * such message adds the key prefix in `text`. */
     HOP_TRACK,
@@ -61,7 +59,7 @@ enum hop_sync { HOP_SYNC_DEFAULT, HOP_SYNC_ON, HOP_SYNC_OFF };
 struct hop_state {
     struct bytes user; /* borrowed; the name of the client's ACL user */
     bool is_user_open; /* the user needs no password on the proxy's node */
-    bool answers_ping; /* the proxy answers FRAME_PING; since release 0.5 */
+    bool answers_ping; /* the proxy answers FRAME_PING */
     uint32_t db;
     bool is_pinned; /* the proxy's node has `db` in its cluster-pinned-databases */
     bool is_resp3;

@@ -132,6 +132,14 @@ static void review_publishing(struct node *node)
     forward_make_due(node, client);
 }
 
+/* A handshake does not count, because a seed may prove to be this node itself. */
+static bool knows_other_node(const struct cluster *cluster)
+{
+    for (size_t index = 1; index < cluster_peer_count(cluster); index++)
+        if (!(cluster_peer_flags(cluster, index) & NODE_HANDSHAKE)) return true;
+    return false;
+}
+
 /* A node that is cut off hears of no failover. When it has not known the cluster's state for
  * proxy-timeout, it closes its clients, so that they can try another node. */
 static void review_quorum(struct node *node)
@@ -144,7 +152,7 @@ static void review_quorum(struct node *node)
     /* A node that was removed from the cluster closes its proxy clients at once, without waiting
      * for proxy-timeout. Their PUBLISH would reach no other node, and subscribers would miss those
      * messages without knowing it. */
-    bool is_alone = cluster_peer_count(node->cluster) == 1;
+    bool is_alone = !knows_other_node(node->cluster);
     proxy->had_others |= !is_alone;
     bool has_left = cluster_has_removed_me(node->cluster) || (is_alone && proxy->had_others);
     if (!has_left && node->clock.now_ms - proxy->doubted_ms < proxy_timeout_ms(node)) why = NULL;

@@ -7,16 +7,6 @@
 #include "engine/pubsub/tracking.h"
 #include "node/proxy/merge.h"
 
-/* Accounts for `change` bytes of replies that the proxy buffers for a client. They count as the
- * client's output, and no key is evicted to make room for them. */
-void replies_count_kept(struct node *node, struct proxy_client *client, int64_t change)
-{
-    client->session->intercept.reply_bytes += (size_t)change;
-    memory_waits(MEMORY_REPLIES, change);
-    /* Report added reply bytes as output, so that the client's output limits are checked. */
-    if (change > 0) session_has_output(node->engine, client->session);
-}
-
 /* ---- invalidations ------------------------------------------------------------------------- */
 
 static void push_invalidation(struct node *node, struct proxy_client *client,
@@ -91,15 +81,38 @@ static bool is_heard(const struct proxy_client *client, const struct proxy_reque
     return !(request->flags & FORWARD_MUTED) && client->session->close != SESSION_CLOSES_NOW;
 }
 
-static void keep_found(struct proxy_client *client, const struct proxy_request *request)
+static void merge_into(struct buffer *merged, const struct proxy_request *request, uint8_t protocol)
 {
     struct output output;
     output_init(&output);
-    merge_replies(request, &(struct resp_writer){ .output = &output, .protocol = 2 }, 0);
-    buffer_clear(&client->found);
-    output_copy(&output, &client->found);
+    merge_replies(request, &(struct resp_writer){ .output = &output, .protocol = protocol }, 0);
+    buffer_clear(merged);
+    output_copy(&output, merged);
     output_fini(&output);
+}
+
+/* The proxy reads INFO's lines itself. Other replies may be passed on to the client as they are. */
+static void keep_found(struct proxy_client *client, const struct proxy_request *request)
+{
+    uint8_t protocol = request->merge == MERGE_KEYSPACE ? 2 : client->session->writer.protocol;
+    merge_into(&client->found, request, protocol);
     client->has_found = true;
+}
+
+static void complete_transaction(struct node *node, struct proxy_client *client,
+                                 const struct proxy_request *request)
+{
+    struct session *session = client->session;
+    struct buffer reply = { 0 };
+    struct output unheard;
+    output_init(&unheard);
+    struct resp_writer muted = { .output = &unheard, .protocol = session->writer.protocol };
+    merge_into(&reply, request, session->writer.protocol);
+    queued_complete(node, client, buffer_bytes(&reply),
+                    is_heard(client, request) ? &session->writer : &muted);
+    session_has_output(node->engine, session);
+    output_fini(&unheard);
+    buffer_fini(&reply);
 }
 
 static void pass_answered(struct node *node, struct proxy_client *client)
@@ -110,6 +123,8 @@ static void pass_answered(struct node *node, struct proxy_client *client)
         if (request->reach == REACH_WRITTEN) fanout_note_wait(node->proxy, client, request);
         if (request->flags & FORWARD_LOOKUP) {
             keep_found(client, request);
+        } else if (request->flags & FORWARD_INCOMPLETE) {
+            complete_transaction(node, client, request);
         } else if (is_heard(client, request)) {
             uint64_t random = request->merge == MERGE_RANDOM ? prng_next(&node->prng) : 0;
             merge_replies(request, &session->writer, random);
@@ -128,7 +143,7 @@ void replies_answer(struct node *node, struct proxy_client *client, struct reque
     struct pipeline *pipeline = &client->pipeline;
     pipeline_on_answer(pipeline, part);
     if (request->reach == REACH_SLOTS && request->merge == MERGE_NONE &&
-        request == pipeline_first(pipeline)) {
+        request == pipeline_first(pipeline) && !(request->flags & FORWARD_INCOMPLETE)) {
         if (is_heard(client, request)) output_append(&client->session->output, reply);
         session_has_output(node->engine, client->session);
         replies_release(node, client, pipeline_take_answered(pipeline));

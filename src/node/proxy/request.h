@@ -54,9 +54,9 @@ enum forward_flag {
     FORWARD_LOOKUP = 1 << 13,
     /* The proxy asks the primaries to confirm tracking, and then answers CLIENT TRACKING. */
     FORWARD_CONFIRMS = 1 << 14,
-    /* The request needs release 0.5 or later, so members that run an older release are skipped. */
-    FORWARD_ADDITION = 1 << 15,
-    FORWARD_ANYWHERE = 1 << 16, /* the request has no keys, and any primary can run it */
+    FORWARD_ANYWHERE = 1 << 15, /* the request has no keys, and any primary can run it */
+    /* The request is an EXEC without some commands of the client's transaction (queued.c). */
+    FORWARD_INCOMPLETE = 1 << 16,
 };
 
 enum part_state { PART_UNSENT, PART_SENT, PART_ANSWERED };

@@ -2,14 +2,16 @@
  * it has keys, and refused if it administers the node or uses data without naming a key. */
 #include "node/proxy/route.h"
 
-#define QUEUED      .is_queued = true
+#define QUEUED      .queued = QUEUED_AT_PRIMARY
+#define HERE        .queued = QUEUED_HERE
+#define ASKED       .queued = QUEUED_AT_MEMBERS
+#define CHANGES_HOP .kind = ROUTE_CONNECTION, HERE, .changes_hop = true
 #define CACHE       .kind = ROUTE_KEYS, QUEUED, .is_cache = true
 #define SPLIT(step) CACHE, .key_step = (step)
 
-/* The commands that the proxy splits across shards are listed by name. The command tip multi_shard
- * is no guide, because MSETEX has it despite its NX and XX. Only a few write commands are allowed
- * in a transaction that is split. So a job queue, which needs atomic transactions, fails at once in
- * a database whose transactions are split. */
+/* The commands that the proxy splits across shards are listed by name. They treat each key by
+ * itself. Only a few write commands are allowed in a transaction that is split. So a job queue,
+ * which needs atomic transactions, fails at once in a database whose transactions are split. */
 /* clang-format off */
 static const struct {
     const char *name;
@@ -17,6 +19,9 @@ static const struct {
 } rows[] = {
     { "mget",      { SPLIT(1), .merge = MERGE_BY_KEY } },
     { "mset",      { SPLIT(2) } },
+    { "msetex",    { SPLIT(2), .has_count = true } },
+    { "json.mget", { SPLIT(1), .merge = MERGE_BY_KEY, .has_path = true } },
+    { "json.mset", { SPLIT(3) } },
     { "del",       { SPLIT(1), .merge = MERGE_SUM } },
     { "unlink",    { SPLIT(1), .merge = MERGE_SUM } },
     { "exists",    { SPLIT(1), .merge = MERGE_SUM } },
@@ -26,6 +31,8 @@ static const struct {
     { "psetex",    { CACHE } },
     { "hset",      { CACHE } },
     { "hmset",     { CACHE } },
+    { "json.set",  { CACHE } },
+    { "json.del",  { CACHE } },
     { "expire",    { CACHE } },
     { "pexpire",   { CACHE } },
     { "expireat",  { CACHE } },
@@ -51,12 +58,12 @@ static const struct {
 
     { "script|load",          { .kind = ROUTE_MEMBERS, .merge = MERGE_ANY, QUEUED } },
     { "script|flush",         { .kind = ROUTE_MEMBERS } },
-    { "client|list",          { .kind = ROUTE_MEMBERS, .merge = MERGE_TEXTS } },
-    { "pubsub|channels",      { .kind = ROUTE_MEMBERS, .merge = MERGE_DISTINCT } },
-    { "pubsub|shardchannels", { .kind = ROUTE_MEMBERS, .merge = MERGE_DISTINCT } },
-    { "pubsub|numsub",        { .kind = ROUTE_MEMBERS, .merge = MERGE_SUM } },
-    { "pubsub|shardnumsub",   { .kind = ROUTE_MEMBERS, .merge = MERGE_SUM } },
-    { "pubsub|numpat",        { .kind = ROUTE_MEMBERS, .merge = MERGE_SUM } },
+    { "client|list",          { .kind = ROUTE_MEMBERS, .merge = MERGE_TEXTS, ASKED } },
+    { "pubsub|channels",      { .kind = ROUTE_MEMBERS, .merge = MERGE_DISTINCT, ASKED } },
+    { "pubsub|shardchannels", { .kind = ROUTE_MEMBERS, .merge = MERGE_DISTINCT, ASKED } },
+    { "pubsub|numsub",        { .kind = ROUTE_MEMBERS, .merge = MERGE_SUM, ASKED } },
+    { "pubsub|shardnumsub",   { .kind = ROUTE_MEMBERS, .merge = MERGE_SUM, ASKED } },
+    { "pubsub|numpat",        { .kind = ROUTE_MEMBERS, .merge = MERGE_SUM, ASKED } },
 
     { "function|load",    { .kind = ROUTE_FUNCTIONS } },
     { "function|delete",  { .kind = ROUTE_FUNCTIONS } },
@@ -92,22 +99,21 @@ static const struct {
     { "subscribe",    { .kind = ROUTE_SUBSCRIBE } },
     { "psubscribe",   { .kind = ROUTE_SUBSCRIBE } },
     { "ssubscribe",   { .kind = ROUTE_SUBSCRIBE } },
-    { "unsubscribe",  { .kind = ROUTE_CONNECTION } },
-    { "punsubscribe", { .kind = ROUTE_CONNECTION } },
-    { "sunsubscribe", { .kind = ROUTE_CONNECTION } },
+    { "unsubscribe",  { .kind = ROUTE_CONNECTION, HERE } },
+    { "punsubscribe", { .kind = ROUTE_CONNECTION, HERE } },
+    { "sunsubscribe", { .kind = ROUTE_CONNECTION, HERE } },
 
     { "client|tracking", { .kind = ROUTE_TRACKING } },
     { "publish",         { .kind = ROUTE_PUBLISH, QUEUED } },
     { "ping",            { .kind = ROUTE_PING, QUEUED } },
     { "echo",            { .kind = ROUTE_CONNECTION, QUEUED } },
     { "unwatch",         { .kind = ROUTE_CONNECTION, QUEUED } },
-    { "readonly",        { .kind = ROUTE_CONNECTION } },
-    { "readwrite",       { .kind = ROUTE_CONNECTION } },
-    { "client|no-evict", { .kind = ROUTE_CONNECTION } },
+    { "readonly",        { .kind = ROUTE_CONNECTION, HERE } },
+    { "readwrite",       { .kind = ROUTE_CONNECTION, HERE } },
+    { "client|no-evict", { .kind = ROUTE_CONNECTION, HERE } },
     { "config|get",      { .kind = ROUTE_HERE, QUEUED } },
     { "module|list",     { .kind = ROUTE_HERE, QUEUED } },
     { "lolwut",          { .kind = ROUTE_HERE, QUEUED } },
-    { "client|getname",  { .kind = ROUTE_CONNECTION, QUEUED } },
     { "cluster|keyslot", { .kind = ROUTE_HERE, QUEUED } },
     { "acl|list",        { .kind = ROUTE_HERE, QUEUED } },
     { "acl|users",       { .kind = ROUTE_HERE, QUEUED } },
@@ -116,11 +122,20 @@ static const struct {
     { "acl|getrole",     { .kind = ROUTE_HERE, QUEUED } },
     { "acl|dryrun",      { .kind = ROUTE_HERE, QUEUED } },
 
-    { "cluster|slots",  { .kind = ROUTE_SLOT_MAP } },
-    { "cluster|shards", { .kind = ROUTE_SLOT_MAP } },
-    { "cluster|nodes",  { .kind = ROUTE_SLOT_MAP } },
-    { "cluster|info",   { .kind = ROUTE_SLOT_MAP } },
-    { "cluster|myid",   { .kind = ROUTE_SLOT_MAP } },
+    { "select",          { .kind = ROUTE_CONNECTION, .queued = QUEUED_AT_BOTH } },
+    /* Only for 0.6: its proxy sends this command in a transaction, so a primary must take it. */
+    { "client|getname",  { .kind = ROUTE_CONNECTION, .queued = QUEUED_AT_BOTH } },
+    { "auth",            { CHANGES_HOP } },
+    { "hello",           { CHANGES_HOP } },
+    { "client|caching",  { CHANGES_HOP } },
+    { "client|no-touch", { CHANGES_HOP } },
+    { "client|sync",     { CHANGES_HOP } },
+
+    { "cluster|slots",  { .kind = ROUTE_SLOT_MAP, HERE } },
+    { "cluster|shards", { .kind = ROUTE_SLOT_MAP, HERE } },
+    { "cluster|nodes",  { .kind = ROUTE_SLOT_MAP, HERE } },
+    { "cluster|info",   { .kind = ROUTE_SLOT_MAP, HERE } },
+    { "cluster|myid",   { .kind = ROUTE_SLOT_MAP, HERE } },
 
     { "client|import-source", { .kind = ROUTE_REFUSED } },
     { "script|kill",          { .kind = ROUTE_REFUSED } },
@@ -137,7 +152,7 @@ const char *route_row_name(size_t index)
 
 struct command_route route_decide(const struct command_entry *entry)
 {
-    struct command_route route = { .kind = ROUTE_HERE, .is_queued = true, .is_known = true };
+    struct command_route route = { .kind = ROUTE_HERE, .is_known = true };
     for (size_t i = 0; i < COUNT_OF(rows); i++) {
         if (strcmp(rows[i].name, entry->name) != 0) continue;
         route = rows[i].route;
@@ -155,7 +170,8 @@ struct command_route route_decide(const struct command_entry *entry)
         route.kind = ROUTE_KEYS;
     else if (group == GROUP_CONNECTION || group == GROUP_TRANSACTIONS)
         route.kind = ROUTE_CONNECTION;
-    route.is_queued = route.kind == ROUTE_KEYS || route.kind == ROUTE_HERE;
+    if (route.kind == ROUTE_KEYS || route.kind == ROUTE_HERE) route.queued = QUEUED_AT_PRIMARY;
+    if (route.kind == ROUTE_CONNECTION) route.queued = QUEUED_HERE;
     route.is_cache = route.kind == ROUTE_KEYS && flags & CMD_READ && !(flags & CMD_RUNS);
     return route;
 }

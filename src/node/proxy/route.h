@@ -45,16 +45,38 @@ enum route_kind {
     ROUTE_FLUSH,
 };
 
+/* Where a command runs if it stands in a transaction. */
+enum queued_at {
+    /* It is refused. It changes several nodes, which cannot be a part of one primary's step. */
+    QUEUED_NOWHERE,
+    QUEUED_AT_PRIMARY,
+    /* It concerns only the client's connection or this port, and runs at this node once the primary
+     * has run the rest. */
+    QUEUED_HERE,
+    QUEUED_AT_BOTH,    /* it runs at the primary, and then here unless it has failed there */
+    QUEUED_AT_MEMBERS, /* it only reads, and all members are asked just before the transaction */
+};
+
 struct command_route {
     uint8_t kind;     /* how the proxy routes the command: an enum route_kind */
     uint8_t merge;    /* enum merge: how to combine the replies of several members or slots */
     uint8_t key_step; /* the words per key when the command is split; 0: it is never split */
-    bool is_queued;   /* the command may stand in a transaction */
-    bool is_cache;    /* the command is allowed in a transaction that is split by slot */
-    bool has_source;  /* the first argument is a script */
-    bool has_digest;  /* the first argument is a script's digest */
+    uint8_t queued;   /* an enum queued_at */
+    bool has_count;   /* the number of keys stands before them */
+    bool has_path;    /* the last argument is no key, and every part gets it */
+    /* The command changes how a primary runs later ones, but the primary cannot run it. */
+    bool changes_hop;
+    bool is_cache;   /* the command is allowed in a transaction that is split by slot */
+    bool has_source; /* the first argument is a script */
+    bool has_digest; /* the first argument is a script's digest */
     bool is_known;
 };
+
+/* Whether the transaction that the primary gets has the command. */
+static inline bool route_is_sent(const struct command_route *route)
+{
+    return route->queued == QUEUED_AT_PRIMARY || route->queued == QUEUED_AT_BOTH;
+}
 
 /* A cache of routes, indexed by command number. All zero is a valid empty cache. */
 struct routes {

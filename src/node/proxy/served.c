@@ -599,7 +599,7 @@ static enum offer offer(struct call *call, bool is_valid, struct refusal *refusa
     /* Close the connection on input that no proxy sends: any command on a subscription link, or a
      * command after which the session could no longer serve as a hop. */
     if (session->intercept.origin == ORIGIN_FEED ||
-        (route != NULL && route->kind < ROUTE_INFO && !route->is_queued))
+        (route != NULL && route->kind < ROUTE_INFO && !route_is_sent(route)))
         return close_misused(call);
     /* Queue a command inside MULTI without checks or a reply: the proxy has already sent QUEUED to
      * the client. Everything is checked at EXEC, which alone gets a reply. */

@@ -5,6 +5,7 @@
 #include "base/digest.h"
 #include "base/ensure.h"
 #include "base/memory.h"
+#include "base/number.h"
 #include <stdlib.h>
 
 /* One key of a command that is split by slot, or a whole command that is not split. */
@@ -15,11 +16,52 @@ struct split_item {
     uint32_t argument; /* the index of this item's key in argv; 0: the item is a whole command */
 };
 
+/* The arguments that a command's parts divide among them. Each part gets all that follow. */
+struct key_arguments {
+    uint32_t first, end;
+};
+
+static bool find_key_arguments(const struct split_command *command, struct key_arguments *keys)
+{
+    const struct command_route *route = command->route;
+    *keys = (struct key_arguments){ 1 + route->has_count, command->argc - route->has_path };
+    ensure(route->key_step > 0 && keys->first < keys->end);
+    if (!route->has_count) return (keys->end - keys->first) % route->key_step == 0;
+    int64_t count;
+    if (!number_parse(command->argv[1], &count)) return false;
+    if (count < 1 || count > (keys->end - keys->first) / route->key_step) return false;
+    keys->end = keys->first + (uint32_t)count * route->key_step;
+    return true;
+}
+
+static struct key_arguments key_arguments_of(const struct split_command *command)
+{
+    struct key_arguments keys;
+    bool is_well_formed = find_key_arguments(command, &keys);
+    ensure(is_well_formed);
+    return keys;
+}
+
+bool split_is_well_formed(const struct split_command *command)
+{
+    struct key_arguments keys;
+    return command->route->key_step == 0 || find_key_arguments(command, &keys);
+}
+
+bool split_has_condition(const struct split_command *command)
+{
+    if (!command->route->has_count) return false;
+    for (uint32_t i = key_arguments_of(command).end; i < command->argc; i++)
+        if (bytes_is_word(command->argv[i], "nx") || bytes_is_word(command->argv[i], "xx"))
+            return true;
+    return false;
+}
+
 static uint32_t key_count_of(const struct split_command *command)
 {
-    uint32_t step = command->route->key_step;
-    ensure(step == 0 || (command->argc - 1) % step == 0);
-    return step == 0 ? 1 : (command->argc - 1) / step;
+    if (command->route->key_step == 0) return 1;
+    struct key_arguments keys = key_arguments_of(command);
+    return (keys.end - keys.first) / command->route->key_step;
 }
 
 /* Fills in `items`, and writes `plan`, which tells merge.c where each key's reply is. The indexes
@@ -33,8 +75,12 @@ static void collect_items(const struct split_command *commands, size_t count,
         uint32_t step = command->route->key_step;
         plan[at++] = command->route->merge;
         plan[at++] = key_count_of(command);
-        if (step == 0) *items++ = (struct split_item){ at++, (uint32_t)command->slot, index, 0 };
-        for (uint32_t i = 1; step > 0 && i < command->argc; i += step)
+        if (step == 0) {
+            *items++ = (struct split_item){ at++, (uint32_t)command->slot, index, 0 };
+            continue;
+        }
+        struct key_arguments keys = key_arguments_of(command);
+        for (uint32_t i = keys.first; i < keys.end; i += step)
             *items++ = (struct split_item){ at++, key_slot(command->argv[i]), index, i };
     }
 }
@@ -44,6 +90,11 @@ static int compare_items(const void *left, const void *right)
     const struct split_item *a = left, *b = right;
     if (a->slot != b->slot) return a->slot < b->slot ? -1 : 1;
     return a->planned_at < b->planned_at ? -1 : a->planned_at > b->planned_at;
+}
+
+static void add_words(struct buffer *words, const struct bytes *first, size_t count)
+{
+    buffer_append(words, bytes_of(first, count * sizeof(*first)));
 }
 
 /* Writes the piece of a split command that goes to the slot of `items[0]`. Returns the number of
@@ -56,12 +107,19 @@ static size_t write_piece(struct buffer *text, const struct split_command *comma
         return 1;
     }
     size_t taken = 0;
-    buffer_clear(words);
-    buffer_append(words, bytes_of(command->argv, sizeof(struct bytes)));
     while (taken < count && items[taken].slot == items[0].slot &&
            items[taken].command == items[0].command)
-        buffer_append(words, bytes_of(command->argv + items[taken++].argument,
-                                      command->route->key_step * sizeof(struct bytes)));
+        taken++;
+    char digits[NUMBER_TEXT_MAX];
+    buffer_clear(words);
+    add_words(words, command->argv, 1);
+    if (command->route->has_count)
+        add_words(words, (struct bytes[]){ bytes_of(digits, number_print_unsigned(taken, digits)) },
+                  1);
+    for (size_t i = 0; i < taken; i++)
+        add_words(words, command->argv + items[i].argument, command->route->key_step);
+    uint32_t end = key_arguments_of(command).end;
+    add_words(words, command->argv + end, command->argc - end);
     resp_write_command(text, words->size / sizeof(struct bytes), (const void *)words->data);
     return taken;
 }

@@ -16,9 +16,14 @@ struct split_command {
     int32_t slot; /* the command's slot; unused if it is split by key (route->key_step) */
 };
 
+/* Whether every key has the arguments that go with it, such as its value in MSET. */
+bool split_is_well_formed(const struct split_command *command);
+/* Whether a well-formed command has a condition on all its keys, which no part could check. */
+bool split_has_condition(const struct split_command *command);
+
 /* Splits the commands into one part per slot, and adds the parts to `draft`, which must be empty.
- * Each part's text is `before`, the pieces of the commands for its slot, and `after`. Every key
- * must have all the arguments that go with it, such as its value in MSET. */
+ * Each part's text is `before`, the pieces of the commands for its slot, and `after`. Each command
+ * must be well-formed. */
 void split_commands(struct request_draft *draft, const struct split_command *commands, size_t count,
                     struct bytes before, struct bytes after);
 

@@ -75,8 +75,7 @@ struct proxy_peer {
     struct list hops;
     struct list parked; /* idle connections to this node, kept for reuse; the newest first */
     bool is_myself, is_witness, is_voter, is_failed;
-    bool lacks_additions; /* the node runs Eir before 0.5, and lacks newer proxy features */
-    const char *why_not;  /* static; why the proxy sends this member nothing; NULL: it is usable */
+    const char *why_not; /* static; why the proxy sends this member nothing; NULL: it is usable */
     /* The same for the parts of gathers, which need no consensus mode. */
     const char *why_no_part;
     bool lacks_search;
@@ -221,6 +220,10 @@ struct proxy_client {
     /* The proxy has fetched something from the members, such as a script, into `found`. */
     bool has_found;
     struct buffer found;
+    /* What all members have answered to commands of the transaction whose EXEC is under way, and
+     * the command that they are being asked, which is borrowed from the session's queue. */
+    struct buffer queued_replies;
+    const struct queued_command *asked;
     /* Until its next reply, this client skips the queue for new connections to members. */
     bool has_turn;
     char why[PROXY_WHY_SIZE]; /* why a request of the client last failed to run */

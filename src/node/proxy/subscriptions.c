@@ -16,8 +16,7 @@
 #include "node/publish/proxy_reports.h"
 
 #define RETRY_MS 100
-/* The longer pause after a member has refused a subscription link: a member of an earlier release
- * will refuse again. */
+/* The longer pause after a member has refused a subscription link, as it is likely to again. */
 #define RETRY_REFUSED_MS 1000
 /* How long the proxy stays subscribed to a channel or pattern that none of its clients has. A
  * client may still be waiting for its subscription to complete. */
@@ -199,7 +198,7 @@ static void take_message(struct node *node, struct proxy_peer *peer,
 
 /* Handles a member's first confirmation of the proxy's subscriptions on a new link. Clients that
  * subscribed earlier may have missed that member's keyspace events. `version` is the member's
- * metadata version; release 0.4 sends none. Up to that version, the member may even have owned
+ * metadata version. Up to that version, the member may even have owned
  * slots without this node knowing it yet. */
 static void note_first_sync(struct node *node, struct proxy_peer *peer, struct bytes version)
 {

@@ -23,7 +23,7 @@ static bool reaches_peer(const struct node *node, const struct link *link)
 
 bool gap_notices_may_use(const struct node *node, const struct link *link)
 {
-    return link->takes_additions && reaches_peer(node, link);
+    return link->is_eir && reaches_peer(node, link);
 }
 
 /* Appends the id of each node that a PUBLISH does not reach now. */

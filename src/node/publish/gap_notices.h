@@ -18,8 +18,8 @@ struct gap_notices {
     uint32_t place;  /* the index of the bus link that last got a notice of a missed PUBLISH */
 };
 
-/* Whether a link may carry messages for the proxy: this node has opened it, to an admitted peer of
- * release 0.5 or later. */
+/* Whether a link may carry messages for the proxy: this node has opened it, to an admitted peer
+ * that runs Eir. */
 bool gap_notices_may_use(const struct node *node, const struct link *link);
 /* Call this in each turn, with the number of PUBLISH messages that this process has sent. */
 void gap_notices_send(struct node *node, struct gap_notices *notices, uint64_t publication_count);

@@ -45,8 +45,7 @@ void idle_lease_take_request(struct idle_lease *lease, const struct idle_report 
 struct idle_report idle_lease_report(const struct idle_lease *lease, uint64_t request)
 {
     ensure(!lease->is_granted || lease->granted_request == lease->request);
-    return (struct idle_report){ .is_present = true,
-                                 .request = request,
+    return (struct idle_report){ .request = request,
                                  .released = lease->released,
                                  .holder_run = lease->holder_run,
                                  .answered = lease->request,

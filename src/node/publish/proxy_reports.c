@@ -8,8 +8,8 @@
  *
  * A node that stops says that its report is the last. So is the report of a node that is proved to
  * have crashed, or is removed, while this one holds its idle lease (idle_lease.h). If a node ends
- * in any other way, messages may be lost. Releases before 0.5 send no reports, so each beginning
- * and end of their links counts as a gap in the messages. */
+ * in any other way, messages may be lost. Valkey sends no reports, so each beginning
+ * and end of its links counts as a gap in the messages. */
 #include "node/publish/proxy_reports.h"
 
 #include "base/digest.h"
@@ -153,7 +153,7 @@ bool proxy_reports_await_leases(struct node *node, time_ms patience_ms)
     if (node->clock.now_ms - reports->first_asked_ms >= patience_ms) return false;
     LIST_EACH(&reports->reporters, struct reporter, reporter, link)
     {
-        if (reporter->connection != 0 && reporter->report.idle.is_present &&
+        if (reporter->connection != 0 &&
             reporter->lease.answered < (uint64_t)reports->first_asked_ms)
             return true;
     }
@@ -388,7 +388,7 @@ static time_ms silent_for_ms(const struct node *node, size_t index)
 }
 
 /* Notes when gossip shows that a peer which seems stopped or failed still answers other nodes'
- * PINGs. Such a peer may publish messages behind a partition, and if it runs an earlier release, it
+ * PINGs. Such a peer may publish messages behind a partition, and if it runs Valkey, it
  * sends no notice that this node has missed them. */
 static void read_gossip(struct node *node, const struct gossip *entry)
 {
@@ -425,9 +425,9 @@ void proxy_reports_on_message(struct node *node, struct link *link,
     if (message->is_light || !sends_reports(node)) return;
     if (!cluster_link_peer(node->cluster, link->bus_link, &id)) return;
     for (uint32_t i = 0; i < message->gossip_count; i++) read_gossip(node, &message->gossip[i]);
-    if (!link->is_of_member && !node_link_is_outbound(link) && !link->takes_additions)
-        note_gap(node, "a node of an earlier release has opened a new bus link");
-    if (!link->is_of_member && link->takes_additions) note_running(node, &id);
+    if (!link->is_of_member && !node_link_is_outbound(link) && !link->is_eir)
+        note_gap(node, "a Valkey node has opened a new bus link");
+    if (!link->is_of_member && link->is_eir) note_running(node, &id);
     link->is_of_member = true;
     report_if_changed(node, link, own_failover(node));
 }
@@ -436,8 +436,8 @@ void proxy_reports_on_released(struct node *node, const struct link *link)
 {
     node->proxy_reports->has_lost_link = true;
     if (node_link_is_outbound(link)) return;
-    if (link->is_of_member && !link->takes_additions)
-        note_gap(node, "the bus link of a node of an earlier release has closed");
+    if (link->is_of_member && !link->is_eir)
+        note_gap(node, "the bus link of a Valkey node has closed");
     LIST_EACH(&node->proxy_reports->reporters, struct reporter, reporter, link)
     {
         if (reporter->connection == link->number) leave_link(reporter, link);

@@ -7,8 +7,7 @@
  * busy queue.
  *
  * A proxy is pinged on the hop itself: it may have given that hop up during a partition, and still
- * answer on the bus. A relay passes bytes on unread, so it is pinged on the bus, as is a proxy of
- * release 0.4.
+ * answer on the bus. A relay passes bytes on unread, so it is pinged on the bus.
  *
  * A node that answers late was paused, and has yet to tell which of its clients have left. So its
  * client gets nothing until the node has answered a second ping, a little later. */

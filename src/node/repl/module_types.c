@@ -1,11 +1,10 @@
-/* Valkey without the module, and earlier releases of Eir, cannot hold a module's type: JSON came
- * with 0.4, and Bloom filters with 0.6. As replicas, most of them skip its writes while their
- * offset advances, so they would be elected as if they had all data.
+/* Valkey without the module cannot hold a module's type. As a replica it skips such writes while
+ * its offset advances, so it would be elected as if it had all data.
  *
  * Therefore a shard has either values of a type or a replica that is unfit for it, whichever came
  * first. A primary refuses to create its first value while its shard has such a node, even a
  * disconnected one. And such a node that comes later never syncs, so it has no position with which
- * to be elected. The primary of a standby cluster counts as a replica while it is connected.
+ * to be elected.
  *
  * Valkey's handshake does not tell which modules it has. Only the operator can. A replica with
  * valkey-json must not get a write that the module may read differently, so it gets a full sync
@@ -47,27 +46,12 @@ static unsigned lacked_by_member(const struct node *node, size_t index)
 {
     struct cluster_peer_view peer;
     cluster_peer_view(node->cluster, index, &peer);
-    if (!peer.has_answered) return 0;
-    unsigned types = types_of(!peer.knows_json, !peer.knows_bloom);
-    return peer.is_eir ? types : types & ~types_of_peers(node);
-}
-
-static unsigned unannounced_by(const struct follower_view *view)
-{
-    return types_of(view->may_lack_json, view->may_lack_bloom);
+    return peer.has_answered && !peer.is_eir ? types_of(true, true) & ~types_of_peers(node) : 0;
 }
 
 static unsigned lacked_by_follower(const struct node *node, const struct follower_view *view)
 {
-    struct node_id id;
-    unsigned types = unannounced_by(view);
-    if (view->is_eir || (types & types_of_peers(node)) == 0) return types;
-    /* In the replication handshake, Eir 0.1 looks like Valkey. So check what the cluster knows of
-     * the replica. */
-    bool has_id = node->cluster != NULL && node_id_parse(bytes_text(view->node_id), &id);
-    ptrdiff_t index = has_id ? cluster_peer_find(node->cluster, &id) : -1;
-    unsigned of_member = index >= 0 ? lacked_by_member(node, (size_t)index) : 0;
-    return types & (~types_of_peers(node) | of_member);
+    return view->may_lack_types ? types_of(true, true) & ~types_of_peers(node) : 0;
 }
 
 struct lack_search {
@@ -86,7 +70,6 @@ bool module_types_has_unfit_replica(const struct node *node, enum module_type ty
     if (type == MODULE_NONE) return false;
     struct lack_search search = { .node = node };
     primary_each(node->primary, node->clock.now_ms, add_lacked, &search);
-    primary_each_standby(node->primary, node->clock.now_ms, add_lacked, &search);
     size_t count = node->cluster == NULL ? 0 : cluster_peer_count(node->cluster);
     for (size_t i = 1; i < count; i++)
         if (cluster_peer_primary(node->cluster, i) == 0) search.types |= lacked_by_member(node, i);
@@ -137,11 +120,17 @@ static struct review review_begin(struct node *node)
     return review;
 }
 
+bool replica_refusal_may_be_logged(struct node *node)
+{
+    if (node->clock.now_ms < node->follow->log_unfit_ms) return false;
+    node->follow->log_unfit_ms = node->clock.now_ms + REFUSAL_LOG_PERIOD_MS;
+    return true;
+}
+
 /* `lacked` is empty if the replica is only dropped for a write of JSON that it may misread. */
 static void tell_refusal(struct node *node, const struct follower_view *view, unsigned lacked)
 {
-    if (node->clock.now_ms < node->follow->log_unfit_ms) return;
-    node->follow->log_unfit_ms = node->clock.now_ms + REFUSAL_LOG_PERIOD_MS;
+    if (!replica_refusal_may_be_logged(node)) return;
     struct event_node replica = { .host = view->ip, .port = view->port };
     if (lacked & MODULES_JSON)
         node_emit(node, EVENT_JSON_REPLICA_REFUSED, .node = replica);
@@ -156,12 +145,12 @@ bool module_types_admit_replica(struct call *call, struct follower *follower)
     struct node *node = node_of(call);
     struct follower_view view;
     follower_look(follower, node->clock.now_ms, &view);
-    if (unannounced_by(&view) == 0) return true;
+    if (!view.may_lack_types) return true;
     module_types_review_replicas(node);
     struct review review = review_begin(node);
     unsigned lacked = lacked_by_follower(node, &view);
     node->follow->may_have_unfit_replica = true;
-    if (view.may_lack_json && unportable_writes(node) > 0)
+    if (unportable_writes(node) > 0)
         follower_deny_partial_sync(follower, "it may misread JSON writes in the backlog");
     /* Even after all values of a type are deleted, the backlog can still have writes to them. */
     if (lacked & review.ever)
@@ -180,9 +169,9 @@ static void drop_if_unfit(void *context, const struct follower_view *view)
 {
     const struct review *review = context;
     struct node *node = review->node;
-    node->follow->may_have_unfit_replica |= unannounced_by(view) != 0;
+    node->follow->may_have_unfit_replica |= view->may_lack_types;
     unsigned lacked = lacked_by_follower(node, view) & review->recent;
-    if (lacked == 0 && !(view->may_lack_json && review->has_new_unportable_write)) return;
+    if (lacked == 0 && !(view->may_lack_types && review->has_new_unportable_write)) return;
     struct link *link = node_link_find(node, view->link);
     if (link != NULL) session_close(node->engine, link->session, SESSION_CLOSES_NOW);
     tell_refusal(node, view, lacked);
@@ -195,5 +184,4 @@ void module_types_review_replicas(struct node *node)
     if (review.recent == 0 && !review.has_new_unportable_write) return;
     node->follow->may_have_unfit_replica = false;
     primary_each(node->primary, node->clock.now_ms, drop_if_unfit, &review);
-    primary_each_standby(node->primary, node->clock.now_ms, drop_if_unfit, &review);
 }

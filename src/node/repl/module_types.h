@@ -20,5 +20,7 @@ bool module_types_admit_replica(struct call *call, struct follower *follower);
 /* Disconnects the replicas that cannot hold a type, if this node has got values of it despite
  * having such replicas. Call it before the replication stream is sent. */
 void module_types_review_replicas(struct node *node);
+/* True at most once a minute, for all refusals of replicas together. */
+bool replica_refusal_may_be_logged(struct node *node);
 
 #endif

@@ -2,6 +2,8 @@
 #include "node/repl/rows_replication.h"
 #include "base/error_text.h"
 #include "base/log.h"
+#include "base/release.h"
+#include "cluster/view.h"
 #include "engine/intercept.h"
 #include "node/core/commit.h"
 #include "node/core/effects.h"
@@ -10,7 +12,6 @@
 #include "node/core/permit.h"
 #include "node/core/state.h"
 #include "node/repl/client_mode.h"
-#include "node/repl/compat.h"
 #include "node/repl/failover.h"
 #include "node/repl/feed.h"
 #include "node/repl/follow.h"
@@ -63,9 +64,38 @@ static bool has_expiring_fields(const struct node *node)
     return false;
 }
 
+/* The handshake of the first release is that of Valkey, so only the bus tells them apart. */
+static bool is_outdated(const struct node *node, const struct follower_view *view)
+{
+    if (view->is_eir) return view->release < RELEASE_OLDEST;
+    struct node_id id;
+    if (node->cluster == NULL || !node_id_parse(bytes_text(view->node_id), &id)) return false;
+    ptrdiff_t index = cluster_peer_find(node->cluster, &id);
+    if (index < 0) return false;
+    struct cluster_peer_view peer;
+    cluster_peer_view(node->cluster, (size_t)index, &peer);
+    return peer.is_outdated;
+}
+
+/* After this error a replica keeps its data, logs the text, and asks again a second later. */
+static bool admit_release(struct call *call, const struct follower *follower)
+{
+    struct node *node = node_of(call);
+    struct follower_view view;
+    follower_look(follower, node->clock.now_ms, &view);
+    if (!is_outdated(node, &view)) return true;
+    reply_error(call, "NOMASTERLINK Can't SYNC: the replica " RELEASE_REFUSAL);
+    if (replica_refusal_may_be_logged(node))
+        node_emit(node, EVENT_REPLICA_OUTDATED, .node = { .host = view.ip, .port = view.port },
+                  .cause = view.is_standby ? "standby" : "replica",
+                  .name = BYTES(RELEASE_OLDEST_NAME));
+    return false;
+}
+
 static bool admit_replica(struct call *call, struct follower *follower)
 {
     struct node *node = node_of(call);
+    if (!admit_release(call, follower)) return false;
     const char *refusal = feed_why_refused(node, follower);
     if (refusal != NULL) {
         reply_error(call, refusal);
@@ -82,7 +112,6 @@ static bool admit_replica(struct call *call, struct follower *follower)
         return false;
     }
     if (!pinned_admit_replica(call, follower)) return false;
-    compat_admit_replica(node, follower);
     if (!module_types_admit_replica(call, follower)) return false;
     follower_offer_field_expiry(follower, has_expiring_fields(node));
     return true;
@@ -91,9 +120,10 @@ static bool admit_replica(struct call *call, struct follower *follower)
 /* A standby has compared the databases itself, so that a difference changes nothing here. */
 static bool admit_standby(struct call *call, struct follower *follower)
 {
+    if (!admit_release(call, follower)) return false;
     const char *error = node_of(call)->follow->standby->why_not_fed(node_of(call));
     if (error != NULL) reply_error(call, error);
-    return error == NULL && module_types_admit_replica(call, follower);
+    return error == NULL;
 }
 
 static void run_psync(struct call *call)

@@ -1,20 +1,20 @@
 /* LOADBACKUP: one primary's share of a restore.
  *
- *   VERSION                   of these steps: 3. Release 0.3 lacks those marked with +
+ *   VERSION                   of these steps: 3
  *   CHECK policy code...      would these libraries load? The policy is FLUSH or REPLACE
- * + DOCUMENTS                 can this shard hold JSON documents?
- * + FILTERS kind              and Bloom filters? 0 is RedisBloom's kind, 1 valkey-bloom's. Since 3
- * + INDEXCHECK record         does no search index differ from this one? Since 3, like the next
- * + INDEXLIST                 the records of all search indexes, for an import
- * + INDEXLOAD record          adds it; answers OK, or with a text why it is left out
- * + INDEXFLUSH                drops all search indexes
- * + MEASURE                   begins a dry run: the next parts are measured, and change nothing
- * + FITS                      ends it; answers 1 or 0, the bytes needed, and those after eviction
+ *   DOCUMENTS                 can this shard hold JSON documents?
+ *   FILTERS kind              and Bloom filters? 0 is RedisBloom's kind, 1 valkey-bloom's
+ *   INDEXCHECK record         does no search index differ from this one?
+ *   INDEXLIST                 the records of all search indexes, for an import
+ *   INDEXLOAD record          adds it; answers OK, or with a text why it is left out
+ *   INDEXFLUSH                drops all search indexes
+ *   MEASURE                   begins a dry run: the next parts are measured, and change nothing
+ *   FITS                      ends it; answers 1 or 0, the bytes needed, and those after eviction
  *   CLOSE run slots [FORCE]   clients get LOADING from now on; answers the number of keys
- * + FLUSH                     deletes all keys but no index, also where FLUSHALL is disabled
- * + EVICT                     keys may be evicted while they are loaded
+ *   FLUSH                     deletes all keys but no index, also where FLUSHALL is disabled
+ *   EVICT                     keys may be evicted while they are loaded
  *   PART n slots [open]       part n begins (part.h); slots are a bitmap of 2,048 bytes
- * + PART n slots open WHOLE   the same, if the backup and this cluster pin different databases
+ *   PART n slots open WHOLE   the same, if the backup and this cluster pin different databases
  *   DATA n bytes              parts may be interleaved
  *   END n
  *   SEAL digest               the shard has all its keys

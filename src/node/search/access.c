@@ -29,6 +29,41 @@ bool index_permit(struct call *call, const struct search_definition *definition,
     return false;
 }
 
+/* The commands that drop an index are in @write alone, and any writer can make an index of all its
+ * keys. So their own rights would let a user delete keys to whom DEL and FLUSHDB are denied. */
+bool index_permit_deletion(struct call *call, const struct search_definition *definition)
+{
+    if (!index_permit(call, definition, ACL_WRITES)) return false;
+    struct acl_prefix_right right = { call_find_original(call, BYTES("del")),
+                                      (uint32_t)call->session->db, definition->prefixes,
+                                      definition->prefix_count, ACL_WRITES };
+    if (acl_caller_has_right(call, &right)) return true;
+    struct call del = *call;
+    del.entry = call_find_original(call, BYTES("del"));
+    acl_log_refusal(&del, (struct acl_verdict){ ACL_DENIED_COMMAND, 0 });
+    reply_error(call,
+                "NOPERM No permissions to run DEL on all keys with the prefixes of the index");
+    return false;
+}
+
+bool index_may_be_named(const struct call *call, const struct catalog_entry *entry)
+{
+    const struct search_definition *definition = catalog_definition(entry);
+    struct acl_prefix_right right = { call->entry, catalog_db(entry), definition->prefixes,
+                                      definition->prefix_count, ACL_READS };
+    return acl_caller_has_right(call, &right);
+}
+
+/* INFO and /metrics show the first word of an error as its code, which must not be a name. */
+void index_reply_error(struct call *call, struct bytes text)
+{
+    struct bytes end = BYTES(INDEX_NOT_FOUND);
+    if (text.size >= end.size && bytes_equal(bytes_from(text, text.size - end.size), end))
+        reply_error_without_code(call, text);
+    else
+        reply_error_bytes(call, text, true);
+}
+
 static bool has_hash_tag(struct bytes name)
 {
     const char *open = name.size > 0 ? memchr(name.data, '{', name.size) : NULL;

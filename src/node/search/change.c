@@ -85,13 +85,13 @@ static enum progress step(struct call *call, struct ongoing_change *change)
     return spread_step(call, change->spread) ? IS_ANSWERED : AWAITS_SHARDS;
 }
 
-/* A drop's keyword turns its default around. redis-py sends an empty word for its absence. */
-static bool read_keyword(struct call *call, const struct change_verb *verb, bool *has_keyword)
+/* redis-py sends an empty word for the absence of a drop's keyword. */
+static bool check_keyword(struct call *call, const struct change_verb *verb)
 {
-    *has_keyword = call_arg_is(call, 2, verb->keyword);
+    bool has_keyword = call_arg_is(call, 2, verb->keyword);
     if (call->argc > 3)
         reply_wrong_arity(call);
-    else if (call->argc == 3 && !*has_keyword && call_arg(call, 2).size > 0)
+    else if (call->argc == 3 && !has_keyword && call_arg(call, 2).size > 0)
         reply_error_format(call, "Unknown argument `%s`", search_shown(call_arg(call, 2)).text);
     else
         return true;
@@ -103,11 +103,10 @@ static struct ongoing_change *ongoing_create(struct call *call)
 {
     const struct change_verb *verb = change_verb_find(bytes_text(call->command->name));
     ensure(verb != NULL);
-    bool has_keyword = false;
-    if (verb->keyword != NULL && !read_keyword(call, verb, &has_keyword)) return NULL;
+    if (verb->keyword != NULL && !check_keyword(call, verb)) return NULL;
     struct ongoing_change *change = memory_alloc(sizeof(*change));
     *change =
-        (struct ongoing_change){ .verb = verb, .deletes_keys = has_keyword != verb->deletes_keys };
+        (struct ongoing_change){ .verb = verb, .deletes_keys = change_deletes_keys(call, verb) };
     return change;
 }
 

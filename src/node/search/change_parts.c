@@ -2,7 +2,7 @@
  *
  *     FT._INDEXES ALL               the records of all databases that are not pinned
  *     FT._INDEXES NAMED word ...    the record of the index with that name or alias, if any
- *     FT._INDEXES NAMES "" ...      the names of the database's indexes
+ *     FT._INDEXES NAMES "" ...      the names of the database's indexes that the user may read
  *     FT._CHANGE step name run-id record time ...
  *
  * The dots stand for the client's command. The steps of FT._CHANGE are:
@@ -13,7 +13,7 @@
  *     DELETE    the same, and then deletes the index's keys
  *
  * An empty record stands for an index that does not exist. The time is the latest that the
- * sender has heard of (base/index_time.h). */
+ * sender has heard of (index_format/time.h). */
 #include "base/number.h"
 #include "cluster/view.h"
 #include "engine/wait/yield.h"
@@ -48,15 +48,21 @@ static bool is_in_pinned(const struct call *call)
 
 /* ---- FT._INDEXES ---- */
 
-static void list_indexes(const struct call *call, struct buffer *list)
+static void list_records(const struct call *call, struct buffer *list)
 {
     const struct search_catalog *catalog = index_catalog(call);
-    bool is_all = call_arg_is(call, 1, "all");
     for (size_t i = 0; i < catalog_count(catalog); i++) {
         const struct catalog_entry *entry = catalog_at(catalog, i);
-        if (is_all && !keyspace_is_pinned(call->keyspace, catalog_db(entry)))
-            add_record(list, entry);
-        if (!is_all && catalog_db(entry) == (uint32_t)call->session->db)
+        if (!keyspace_is_pinned(call->keyspace, catalog_db(entry))) add_record(list, entry);
+    }
+}
+
+static void list_names(const struct call *inner, struct buffer *list)
+{
+    const struct search_catalog *catalog = index_catalog(inner);
+    for (size_t i = 0; i < catalog_count(catalog); i++) {
+        const struct catalog_entry *entry = catalog_at(catalog, i);
+        if (catalog_db(entry) == (uint32_t)inner->session->db && index_may_be_named(inner, entry))
             index_records_add(list, catalog_definition(entry)->name);
     }
 }
@@ -65,6 +71,9 @@ static void list_indexes(const struct call *call, struct buffer *list)
  * other has made it. The change itself reports what is wrong with a new definition. */
 static bool may_change(struct call *inner, const struct catalog_entry *entry)
 {
+    const struct change_verb *verb = change_verb_find(inner->argv[0]);
+    if (entry != NULL && verb != NULL && change_deletes_keys(inner, verb))
+        return index_permit_deletion(inner, catalog_definition(entry));
     if (!bytes_is_word(inner->argv[0], "ft.create"))
         return entry == NULL || index_permit(inner, catalog_definition(entry), ACL_WRITES);
     if (entry != NULL) return true;
@@ -100,8 +109,10 @@ void ft_indexes_part(struct call *call)
     struct buffer list = { 0 };
     if (is_named)
         add_record(&list, index_find(call, call_arg(call, 2)));
+    else if (is_all)
+        list_records(call, &list);
     else
-        list_indexes(call, &list);
+        list_names(&inner, &list);
     report_reply(call, &(struct index_report){ .is_settled = indexes_are_settled(node_of(call)),
                                                .list = buffer_bytes(&list) });
     buffer_fini(&list);

@@ -17,12 +17,21 @@
 
 /* ---- access.c. A function that returns false has replied ---- */
 
+/* The end of an error that begins with the name of an index. */
+#define INDEX_NOT_FOUND ": no such index"
+
 struct search_catalog *index_catalog(const struct call *call);
 /* Finds an index of the session's database by name or alias; NULL if there is none. */
 struct catalog_entry *index_find(const struct call *call, struct bytes name);
 /* Whether the client has `access` to all keys that such an index may hold. */
 bool index_permit(struct call *call, const struct search_definition *definition,
                   enum acl_access access);
+/* Whether the client may run DEL on all keys that such an index may hold. */
+bool index_permit_deletion(struct call *call, const struct search_definition *definition);
+/* Whether the call's reply may name the index. This one never replies. */
+bool index_may_be_named(const struct call *call, const struct catalog_entry *entry);
+/* Replies with the error of a query, this node's or another shard's. */
+void index_reply_error(struct call *call, struct bytes text);
 /* Returns the one slot that has all keys of such an index, or -1 if they may be in any. */
 int32_t index_owner_slot(const struct call *call, const struct search_definition *definition);
 /* The slot that an index of this name has if it has one owner, or -1 if it cannot have one. */

@@ -9,8 +9,8 @@
  * Scores from each shard's own statistics could not be compared. So a ranked query takes one round
  * more, in which the shards only count. */
 #include "base/error_text.h"
-#include "base/index_record.h"
 #include "base/number.h"
+#include "index_format/record.h"
 #include "node/core/state.h"
 #include "node/proxy/gather.h"
 #include "node/search/cursors.h"
@@ -164,7 +164,7 @@ static bool read_part(struct call *call, struct bytes reply, struct query_part *
     struct resp_head head;
     bool has_head = resp_head_read(reply, &head) == RESP_READY;
     if (has_head && head.type == RESP_ERROR) {
-        reply_error_bytes(call, head.text, true);
+        index_reply_error(call, head.text);
         return false;
     }
     if (has_head && head.type == RESP_BULK && head.number >= 0 &&

@@ -150,3 +150,9 @@ const struct change_verb *change_verb_find(struct bytes name)
         if (bytes_is_word(name, verbs[i].name)) return &verbs[i];
     return NULL;
 }
+
+/* A drop's keyword turns its default around. */
+bool change_deletes_keys(const struct call *call, const struct change_verb *verb)
+{
+    return verb->keyword != NULL && call_arg_is(call, 2, verb->keyword) != verb->deletes_keys;
+}

@@ -33,6 +33,8 @@ struct change_verb {
 
 /* NULL: no command of that name changes an index. */
 const struct change_verb *change_verb_find(struct bytes name);
+/* Whether the client's command, which has this verb, deletes the keys of its index. */
+bool change_deletes_keys(const struct call *call, const struct change_verb *verb);
 /* Finds an index of the session's database, but not by an alias. NULL: there is none. */
 struct catalog_entry *index_find_named(const struct call *call, struct bytes name);
 

@@ -91,7 +91,7 @@ enum deletion_state deletion_step(struct call *call, struct index_deletion *dele
         return DELETION_FAILED;
     }
     struct catalog_entry *entry = search_run_entry(deletion->run);
-    if (!index_permit(call, catalog_definition(entry), ACL_WRITES)) return DELETION_FAILED;
+    if (!index_permit_deletion(call, catalog_definition(entry))) return DELETION_FAILED;
     if (state == RUN_WAITS && !deletion->scans_database) {
         deletion->scans_database = true;
         deletion->cursor = 0;

@@ -6,6 +6,7 @@
  * a cluster without search opens no connection for it. */
 #include "node/search/fetch.h"
 
+#include "base/text.h"
 #include "cluster/view.h"
 #include "node/core/events.h"
 #include "node/core/index_copy.h"
@@ -171,7 +172,7 @@ static void take(void *context, const struct index_record *record)
     if (keyspace_is_pinned(merge->node->keyspace, record->db)) return;
     if (!indexes_take_logged(merge->node, NULL, record) || merge->change_count++ > 0) return;
     struct bytes name = record->argv[0];
-    buffer_append_quoted(&merge->first_name, bytes_of(name.data, MIN(name.size, NAME_SHOWN_MAX)));
+    text_append_quoted(&merge->first_name, bytes_of(name.data, MIN(name.size, NAME_SHOWN_MAX)));
 }
 
 static void merge_reports(struct node *node, const struct gather *gather)

@@ -1,7 +1,7 @@
-/* FT._LIST. Across shards it names the indexes that every shard has, as FT.INFO finds only those.
- */
-#include "base/index_record.h"
+/* FT._LIST names the indexes that the user may read. Across shards it names those that every shard
+ * has, as FT.INFO finds only those. */
 #include "engine/wait/yield.h"
+#include "index_format/record.h"
 #include "node/core/state.h"
 #include "node/search/change.h"
 #include "node/search/commands.h"
@@ -21,6 +21,7 @@ static void reply_own(struct call *call)
     for (size_t i = 0; i < catalog_count(catalog); i++) {
         const struct catalog_entry *entry = catalog_at(catalog, i);
         if (catalog_db(entry) != (uint32_t)call->session->db) continue;
+        if (!index_may_be_named(call, entry)) continue;
         reply_bytes(call, catalog_definition(entry)->name);
         count++;
     }

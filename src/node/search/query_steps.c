@@ -57,10 +57,13 @@ struct catalog_entry *query_find_index(struct call *call)
     struct shown_text name = search_shown(call_arg(call, 1));
     /* Each of the three phrases is what some library looks for. */
     enum query_command command = query_command_of(call);
+    struct buffer error = { 0 };
     if (command == READS_INFO || command == READS_TAGS)
-        reply_error_format(call, "Unknown index name: no such index, %s not found", name.text);
+        buffer_printf(&error, "Unknown index name: no such index, %s not found", name.text);
     else
-        reply_error_format(call, "%s: no such index", name.text);
+        buffer_printf(&error, "%s" INDEX_NOT_FOUND, name.text);
+    index_reply_error(call, buffer_bytes(&error));
+    buffer_fini(&error);
     return NULL;
 }
 

@@ -1,9 +1,9 @@
 /* Writes and reads the reports of primaries on their definitions. */
 #include "node/search/report.h"
 
-#include "base/index_record.h"
 #include "base/number.h"
 #include "cluster/view.h"
+#include "index_format/record.h"
 #include "node/core/indexes.h"
 #include "node/core/state.h"
 #include "resp/read.h"

@@ -7,11 +7,11 @@
 
 struct index_report {
     struct bytes run_id; /* of the process that reports */
-    int64_t time;        /* of its definitions (base/index_time.h) */
+    int64_t time;        /* of its definitions (index_format/time.h) */
     bool is_settled;     /* see indexes_are_settled */
     uint8_t outcome;     /* of a decision: enum change_outcome */
     struct bytes error;  /* of a decision */
-    struct bytes list;   /* records or names, in the form of base/index_record.h */
+    struct bytes list;   /* records or names, in the form of index_format/record.h */
 };
 
 /* The function fills in `run_id` and `time`. */

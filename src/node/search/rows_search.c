@@ -116,7 +116,7 @@ const struct command node_search_rows[] = {
     { .name = "ft._list", .run = ft_list, .arity = -1, .flags = CMD_READ, OF_SEARCH,
       .args = "[LOCAL]", .complexity = "O(N) for N indexes.",
       .is_ours = true,
-      .summary = "Returns the names of the database's search indexes." },
+      .summary = "Returns the names of the database's search indexes that the user may read." },
     { .name = "ft._indexes", .run = ft_indexes_part, .arity = -2, .flags = CMD_READ | INTERNAL,
       OF_SEARCH, .args = "scope [argument...]", .complexity = "O(N) for N indexes.",
       .doc_flags = DOC_SYSTEM, .is_ours = true,

@@ -8,8 +8,8 @@
 #include "node/search/spread.h"
 
 #include "base/error_text.h"
-#include "base/index_record.h"
 #include "base/number.h"
+#include "index_format/record.h"
 #include "node/core/state.h"
 #include "node/search/report.h"
 

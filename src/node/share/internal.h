@@ -88,6 +88,7 @@ struct share {
     /* A bit for each option in `shared_guarantees` that has been in the metadata at any time in the
      * current period of consensus mode. */
     uint32_t stored_guarantees;
+    bool has_shared_default; /* the shared default user has been in force here, as it is */
     bool are_functions_current, have_functions_failed;
     bool is_unprotected_logged, is_refusal_logged;
     bool is_due; /* the shared settings must be checked again in the next turn */
@@ -154,6 +155,8 @@ void shared_users_collect(const struct node *node, struct shared_items *into);
 void shared_users_replace(struct proposal *proposal, const struct shared_items *users);
 void shared_users_require_password(struct node *node, struct proposal *proposal,
                                    struct bytes password);
+/* Whether the shared default user needs no password, although this node was given one. */
+bool shared_users_cancel_password(const struct node *node, const struct shared_items *items);
 void shared_users_apply(struct node *node, const struct shared_items *items);
 
 /* --- functions.c --- */

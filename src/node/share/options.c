@@ -109,8 +109,6 @@ bool shared_options_apply(struct node *node, const struct shared_items *items)
         if (is_protected || share_is_guarantee(item->name))
             set_here(node, item->name, item->value, share_is_in(items, SHARED_USERS));
     }
-    node->config->is_voter_preference_implied =
-        shared_items_find(items, SHARED_OPTION, BYTES(SHARED_VOTER_PREFERENCE)) == NULL;
     bool keeps = sync_options_are_awaited(node, cluster_shared_metadata(node->cluster));
     share_of(node)->keeps_sync_options = keeps;
     for (size_t i = 0; i < shared_guarantee_count; i++) {

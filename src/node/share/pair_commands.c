@@ -21,7 +21,7 @@ const char *share_why_no_pair(const struct node *node)
     for (size_t i = 1; i < cluster_peer_count(node->cluster); i++) {
         struct cluster_peer_view peer;
         cluster_peer_view(node->cluster, i, &peer);
-        if (peer.lacks_additions) return "has a member of a release before 0.5";
+        if (peer.has_answered && !peer.is_eir) return "has a member that runs Valkey";
     }
     return NULL;
 }
@@ -161,7 +161,7 @@ static void compute_edit(struct node *node, const struct share_command *command,
     struct pair_record pair = newest_pair(node, proposal);
     const struct edit *edit = find_edit(command);
     ensure(edit != NULL);
-    /* A member of an earlier release would accept writes in any role. */
+    /* A Valkey member would accept writes in any role. */
     const char *unfit = edit->allows_writes ? NULL : share_why_no_pair(node);
     const char *error = edit->run(node, command->words + 1, &pair);
     pair.revision++;

@@ -305,6 +305,16 @@ static void share_create(struct node *node)
     scripts_divert_changes(node->scripts, shared_functions_take);
 }
 
+static bool do_stored_users_cancel_password(const struct node *node)
+{
+    struct metadata *metadata = cluster_create_stored_metadata(node->cluster);
+    if (metadata == NULL) return false;
+    bool cancel = share_bus_is_protected(node->config) &&
+                  shared_users_cancel_password(node, &metadata->shared.items);
+    metadata_destroy(metadata);
+    return cancel;
+}
+
 static enum err share_open(struct node *node, char *why)
 {
     if (node->cluster == NULL) return ERR_NONE;
@@ -315,6 +325,13 @@ static enum err share_open(struct node *node, char *why)
         return ERR_INVALID;
     }
     own_files_init(node);
+    if (do_stored_users_cancel_password(node)) {
+        (void)snprintf(why, 256,
+                       "Cannot start: a password is set, and the cluster's shared default user "
+                       "lets everybody in without one. Start without the password, run CONFIG SET "
+                       "requirepass, and then restart with it");
+        return ERR_INVALID;
+    }
     sync_options_restore(node);
     share_of(node)->group_number = bus_group_number(node);
     if (shared_list_has(list, BYTES(SHARED_USERS)))

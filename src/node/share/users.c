@@ -91,10 +91,43 @@ static bool are_in_force(const struct node *node, const struct shared_items *ite
     return are_same;
 }
 
+/* The password that this node was given. The shared options may have emptied requirepass. */
+static struct bytes own_password(const struct node *node)
+{
+    const struct config *config =
+        node->config->requirepass.size > 0 ? node->config : share_of(node)->files.config;
+    return config_secret_bytes(&config->requirepass);
+}
+
+/* Once a node has had the cluster's default user, only a command or changed files open that user,
+ * as on a single node. Before that, an open one is older than this node's password. */
+bool shared_users_cancel_password(const struct node *node, const struct shared_items *items)
+{
+    const struct shared_item *item = shared_items_find(items, SHARED_USER, ACL_DEFAULT_USER);
+    return item != NULL && bytes_starts_with(item->value, BYTES("user default on nopass ")) &&
+           !share_of(node)->has_shared_default && own_password(node).size > 0 &&
+           !acl_user_is_open(engine_acl(node->engine)->default_user);
+}
+
+/* A node that joins learns the shared users only after its start, which it can no longer refuse. */
+static void keep_password(struct node *node, struct acl_users *users)
+{
+    struct acl_terms terms = acl_terms_of(node->engine);
+    terms.roles = users;
+    struct acl_user *shared = acl_users_take(users, ACL_DEFAULT_USER);
+    acl_users_put(users, acl_user_create_default(shared, own_password(node), &terms));
+    acl_user_destroy(shared);
+    node_emit(node, EVENT_SHARED_NOT_APPLIED, .quote = ACL_DEFAULT_USER,
+              .cause = "this user needs no password, but this node keeps asking for its own. Run "
+                       "CONFIG SET requirepass to give all nodes one");
+}
+
 /* All users and roles are replaced at once, so that no client meets a new role with an old user. */
 void shared_users_apply(struct node *node, const struct shared_items *items)
 {
     if (shared_items_find(items, SHARED_USER, ACL_DEFAULT_USER) == NULL) return;
+    bool keeps_password = shared_users_cancel_password(node, items);
+    share_of(node)->has_shared_default = !keeps_password;
     if (are_in_force(node, items)) return;
     struct acl_users users = { 0 };
     for (int is_role = 1; is_role >= 0; is_role--) {
@@ -104,6 +137,7 @@ void shared_users_apply(struct node *node, const struct shared_items *items)
                 read_item(node, item, is_role, &users);
         }
     }
+    if (keeps_password) keep_password(node, &users);
     acl_replace(node->engine, &users);
     acl_store_check_exposure(node);
 }
@@ -128,7 +162,8 @@ void shared_users_require_password(struct node *node, struct proposal *proposal,
                                    struct bytes password)
 {
     const struct acl_user *before = engine_acl(node->engine)->default_user;
-    if (bytes_equal(password, config_secret_bytes(&node->config->requirepass))) {
+    if (bytes_equal(password, config_secret_bytes(&node->config->requirepass)) &&
+        !shared_users_cancel_password(node, proposal->base)) {
         if (password.size > 0 ? acl_user_admits(before, password) : before->takes_any_password)
             return;
         if (password.size == 0) {

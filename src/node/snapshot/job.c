@@ -90,7 +90,8 @@ static bool batch_prepare(const struct node *node, struct snapshot_job *snapshot
     bool is_delayed = ready->size > 0 && node->clock.now_ms < not_before_ms(snapshot);
     if (!is_wanted && !is_ending && !is_delayed && ready->size < BATCH_BYTES_MIN) return false;
     chunks_move(&snapshot->chunks, ready, BATCH_BYTES_MAX);
-    snapshot->is_hurried = ready->size >= HURRY_BYTES;
+    size_t replaced_size = snapshot_encoder_progress(snapshot->encoder).replaced_size;
+    snapshot->is_hurried = ready->size + replaced_size >= HURRY_BYTES;
     snapshot->is_last = is_ending && ready->size == 0;
     return true;
 }
@@ -132,8 +133,9 @@ void snapshot_job_stop(struct node *node, struct snapshot_job *snapshot)
 /* The bytes that stay in memory until the snapshot has encoded its large values. */
 static size_t held_size(const struct snapshot_job *snapshot)
 {
-    return snapshot_encoder_deferred_size(snapshot->encoder) +
-           snapshot_encoder_progress(snapshot->encoder).kept_size;
+    struct snapshot_iterator_progress progress = snapshot_encoder_progress(snapshot->encoder);
+    return snapshot_encoder_deferred_size(snapshot->encoder) + progress.kept_size +
+           progress.replaced_size;
 }
 
 static size_t snapshot_job_memory(const struct snapshot_job *snapshot)

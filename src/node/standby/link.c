@@ -51,9 +51,6 @@ static const char *take_site(struct node *node, const struct site *other)
     node->follow->copied_slots = own.data.heartbeat.slots;
     why = link_why_unwanted(node);
     if (why != NULL) return why;
-    /* A restarted primary of release 0.5 does not say if it will still hand over to a replica. Only
-     * its snapshot shows that its data count. */
-    if (other->data.origin == DATA_UNTOLD && !keep_has_stopped(node)) return NULL;
     return copy_is_kept(keep_review(node)) ? STOPPED_OBSTACLE : NULL;
 }
 

@@ -1,4 +1,5 @@
 /* What this node says to the other site: its question, and its answer to that site's question. */
+#include "base/release.h"
 #include "cluster/group_view.h"
 #include "cluster/loss_view.h"
 #include "cluster/recovery_view.h"
@@ -132,7 +133,8 @@ void own_site_describe(const struct node *node, struct site *site, struct buffer
                   count);
     database_set_print(keyspace_pinned(node->keyspace), texts);
     const char *unfit = share_why_no_pair(node);
-    *site = (struct site){ .node = *cluster_peer_id(node->cluster, 0),
+    *site = (struct site){ .release = RELEASE,
+                           .node = *cluster_peer_id(node->cluster, 0),
                            .pair = *cluster_pair(node->cluster),
                            .wall_ms = node->clock.wall_ms,
                            .databases = buffer_bytes(texts),

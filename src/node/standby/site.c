@@ -2,11 +2,12 @@
 #include "node/standby/site.h"
 
 #include "base/number.h"
+#include "base/release.h"
 #include "resp/read.h"
 #include <inttypes.h>
 #include <stdio.h>
 
-#define NO_EIR "the other address does not lead to a cluster of Eir 0.5 or later"
+#define NO_EIR "the other address does not lead to a cluster of Eir"
 
 static void print_text(const char *name, struct bytes text, struct buffer *into)
 {
@@ -16,7 +17,7 @@ static void print_text(const char *name, struct bytes text, struct buffer *into)
 void site_print(const struct site *site, struct buffer *into)
 {
     const struct active_data *data = &site->data;
-    buffer_printf(into, "node:%.40s\npair:", site->node.hex);
+    buffer_printf(into, "release:%" PRIu64 "\nnode:%.40s\npair:", site->release, site->node.hex);
     pair_print(&site->pair, into);
     buffer_printf(into, "\ntime:%" PRId64 "\nslots:%" PRIu64 "\nmemory:%" PRIu64 "\n",
                   site->wall_ms, data->heartbeat.slots, site->used_bytes);
@@ -38,7 +39,6 @@ static void parse_id(struct bytes text, char id[REPL_ID_SIZE])
     if (text.size == REPL_ID_SIZE) memcpy(id, text.data, REPL_ID_SIZE);
 }
 
-/* Release 0.5 sends only the ids, the former end and the slots. */
 static bool parse_data(struct bytes text, struct active_data *data)
 {
     parse_id(bytes_find_line(text, BYTES("repl-id:")), data->id);
@@ -46,7 +46,8 @@ static bool parse_data(struct bytes text, struct active_data *data)
     (void)number_parse(bytes_find_line(text, BYTES("former-end:")), &data->former_end);
     (void)number_parse(bytes_find_line(text, BYTES("id-time:")), &data->id_wall_ms);
     uint64_t origin;
-    if (number_parse_unsigned(bytes_find_line(text, BYTES("origin:")), &origin) &&
+    data->origin = DATA_FROM_FILES; /* an unknown origin promises nothing */
+    if (number_parse_unsigned(bytes_find_line(text, BYTES("origin:")), &origin) && origin > 0 &&
         origin < DATA_ORIGIN_COUNT &&
         number_parse(bytes_find_line(text, BYTES("loaded:")), &data->loaded_offset))
         data->origin = (enum data_origin)origin;
@@ -62,6 +63,9 @@ static bool parse(struct bytes text, struct site *site)
                            .unfit = bytes_find_line(text, BYTES("unfit:")),
                            .slot_map = bytes_find_line(text, BYTES("map:")) };
     site->accepts_loss = bytes_equal(bytes_find_line(text, BYTES("accepts-loss:")), BYTES("1"));
+    /* Only for 0.6: it tells no number, and is the first release that tells the origin. */
+    if (bytes_find_line(text, BYTES("origin:")).size > 0) site->release = 6;
+    (void)number_parse_unsigned(bytes_find_line(text, BYTES("release:")), &site->release);
     site->is_unsettled = bytes_find_line(text, BYTES("unsettled:")).size > 0;
     struct bytes pair = bytes_find_line(text, BYTES("pair:"));
     return node_id_parse(bytes_find_line(text, BYTES("node:")), &site->node) &&
@@ -135,6 +139,9 @@ const char *site_why_not_copied(const struct site *own, const struct site *other
 {
     const char *why = site_why_no_partner(&own->pair, &other->pair);
     if (why != NULL) return why;
+    /* Only its data are refused. Its record of the pair still counts, so that this site learns of a
+     * promotion there. */
+    if (other->release < RELEASE_OLDEST) return "the other site " RELEASE_REFUSAL;
     /* A recovery from a node that has missed a switch brings back an old role, and old data. */
     if (other->pair.role == PAIR_STANDBY)
         return other->pair.generation > own->pair.generation

@@ -13,6 +13,7 @@
 
 /* The texts are borrowed. */
 struct site {
+    uint64_t release; /* as in base/release.h; 0: one before 0.6 */
     struct node_id node;
     struct pair_record pair;
     time_ms wall_ms;

@@ -117,9 +117,9 @@ void standby_look(const struct node *node, struct standby_view *view)
     if (view->state == STANDBY_STOPPED) view->obstacle = STOPPED_OBSTACLE;
 }
 
-/* Release 0.5 drops statistics with a state that it does not know. So STANDBY_STOPPED is sent as
+/* Only for 0.6: it drops statistics with the state STANDBY_STOPPED. So that is sent as
  * STANDBY_DOWN, and recognized by its obstacle. */
-_Static_assert(STANDBY_STOPPED == STATS_STANDBY_STATES, "the other states are sent on the bus");
+_Static_assert(STANDBY_STOPPED + 1 == STATS_STANDBY_STATES, "the bus takes every state");
 
 enum standby_state standby_state_of(const struct standby_stats *stats)
 {

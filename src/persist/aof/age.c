@@ -2,8 +2,8 @@
 #include "persist/aof/age.h"
 
 #include "base/hash.h"
-#include "base/index_record.h"
-#include "base/index_time.h"
+#include "index_format/record.h"
+#include "index_format/time.h"
 #include "persist/entry_commands.h"
 #include <stdlib.h>
 

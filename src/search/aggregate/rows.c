@@ -5,51 +5,22 @@
 #include "search/aggregate/rows.h"
 
 #include "base/ensure.h"
-#include "base/memory.h"
+#include "base/heap_array.h"
 
-/* Blocks grow with the arena, so a small aggregation stays below SEARCH_SMALL_SIZE_MAX. */
-#define BLOCK_SIZE_MIN ((size_t)KIB)
-#define BLOCK_SIZE_MAX ((size_t)(256 * KIB))
 /* A table takes about 10.5 bytes for an entry, and more while it moves its lines. */
 #define SET_ENTRY_SIZE 16
 /* Finding or comparing a record usually misses the cache. */
 #define FIND_WORK    6
 #define COMPARE_WORK 2
 
-struct arena_block {
-    struct arena_block *next; /* owned */
-    _Alignas(double) char data[];
-};
-
 /* ---- The arena ---- */
-
-static char *add_block(struct row_arena *arena, size_t size)
-{
-    struct arena_block *block = workspace_alloc(arena->space, size);
-    if (block == NULL) return NULL;
-    block->next = arena->blocks;
-    arena->blocks = block;
-    arena->bytes += memory_class(size);
-    return block->data;
-}
 
 void *row_arena_alloc(struct row_arena *arena, size_t size)
 {
-    size = MAX((size + sizeof(double) - 1) & ~(sizeof(double) - 1), sizeof(double));
     if (arena->space->has_failed) return NULL;
-    if (size > arena->room_size) {
-        size_t block_size = memory_class(MIN(BLOCK_SIZE_MIN + arena->bytes / 2, BLOCK_SIZE_MAX));
-        /* A large piece gets a block of its own, and leaves the room to small ones. */
-        bool is_large = size > block_size / 4;
-        char *data = add_block(arena, is_large ? sizeof(struct arena_block) + size : block_size);
-        if (data == NULL) return NULL;
-        if (is_large) return memset(data, 0, size);
-        arena->room = data;
-        arena->room_size = block_size - sizeof(struct arena_block);
-    }
-    arena->room += size;
-    arena->room_size -= size;
-    return memset(arena->room - size, 0, size);
+    size_t growth = arena_growth(&arena->memory, size);
+    if (growth > 0 && !workspace_take(arena->space, growth)) return NULL;
+    return memset(arena_alloc(&arena->memory, size), 0, size);
 }
 
 struct bytes row_arena_keep(struct row_arena *arena, struct bytes text)
@@ -60,13 +31,8 @@ struct bytes row_arena_keep(struct row_arena *arena, struct bytes text)
 
 void row_arena_fini(struct row_arena *arena)
 {
-    while (arena->blocks != NULL) {
-        struct arena_block *block = arena->blocks;
-        arena->blocks = block->next;
-        memory_free(block);
-    }
-    workspace_give(arena->space, arena->bytes);
-    *arena = (struct row_arena){ .space = arena->space };
+    workspace_give(arena->space, arena->memory.bytes);
+    arena_fini(&arena->memory);
 }
 
 /* ---- Lists ---- */
@@ -108,35 +74,37 @@ struct row_record *records_append(struct record_list *list, struct row_arena *ar
 
 /* ---- Heaps ---- */
 
-static bool is_before(const struct row_record *a, const struct row_record *b,
-                      struct workspace *space)
+static inline bool is_after(const void *a, const void *b, void *context)
 {
-    space->row_work += COMPARE_WORK + MIN(a->order_size, b->order_size) / 256;
-    return bytes_compare(record_order(a), record_order(b)) < 0;
+    const struct row_record *left = *(struct row_record *const *)a;
+    const struct row_record *right = *(struct row_record *const *)b;
+    struct workspace *space = context;
+    space->row_work += COMPARE_WORK + MIN(left->order_size, right->order_size) / 256;
+    return bytes_compare(record_order(right), record_order(left)) < 0;
 }
 
-static void sift_up(struct row_record **heap, size_t at, struct workspace *space)
+static inline void prefetch_record(const void *item)
 {
-    struct row_record *record = heap[at];
-    for (; at > 0 && is_before(heap[(at - 1) / 2], record, space); at = (at - 1) / 2)
-        heap[at] = heap[(at - 1) / 2];
-    heap[at] = record;
+    __builtin_prefetch(*(struct row_record *const *)item);
 }
 
-/* A new top usually belongs near the bottom. So its place sinks all the way, at one comparison for
- * each level, and the record then rises from there. */
-static void replace_top(struct row_record **heap, size_t count, struct row_record *record,
+static void lift_last(struct record_list *list, struct workspace *space)
+{
+    struct row_record *record = list->records[list->count - 1];
+    const struct heap_array heap = { list->records, sizeof(void *), list->count, is_after, space };
+    heap_lift(heap, list->count - 1, &record);
+}
+
+static void replace_top(struct row_record **records, size_t count, struct row_record *record,
                         struct workspace *space)
 {
-    size_t at = 0;
-    for (size_t child = 1; child < count; at = child, child = 2 * at + 1) {
-        for (size_t i = 2 * child + 1; i < MIN(2 * child + 5, count); i++)
-            __builtin_prefetch(heap[i]);
-        child += child + 1 < count && is_before(heap[child], heap[child + 1], space);
-        heap[at] = heap[child];
-    }
-    heap[at] = record;
-    sift_up(heap, at, space);
+    const struct heap_array heap = { .items = records,
+                                     .item_size = sizeof(void *),
+                                     .count = count,
+                                     .is_above = is_after,
+                                     .context = space,
+                                     .prefetch = prefetch_record };
+    heap_sink_far(heap, &record);
 }
 
 bool records_admit(const struct record_list *list, uint64_t count_max, struct bytes order)
@@ -157,7 +125,7 @@ void records_offer(struct record_list *list, struct row_arena *arena, uint64_t c
     if (is_full)
         replace_top(list->records, list->count, record, arena->space);
     else
-        sift_up(list->records, list->count - 1, arena->space);
+        lift_last(list, arena->space);
 }
 
 bool records_sort(struct record_list *list, size_t *sorted_count, struct workspace *space,

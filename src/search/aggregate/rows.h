@@ -6,15 +6,14 @@
 #ifndef EIR_SEARCH_AGGREGATE_ROWS_H
 #define EIR_SEARCH_AGGREGATE_ROWS_H
 
+#include "base/arena.h"
 #include "base/table.h"
 #include "search/aggregate/workspace.h"
 
-/* All zero but for `space` is empty. */
+/* An arena whose blocks count against a workspace's limit. All zero but for `space` is empty. */
 struct row_arena {
-    struct workspace *space;    /* borrowed */
-    struct arena_block *blocks; /* owned; the newest first */
-    char *room;
-    size_t room_size, bytes;
+    struct workspace *space; /* borrowed */
+    struct arena memory;
 };
 
 /* The memory is zeroed, and aligned for a double. NULL: the workspace has failed. */

@@ -3,44 +3,13 @@
 #include "search/index/iterator.h"
 
 #include "base/ensure.h"
-#include "base/memory.h"
+#include "base/heap_array.h"
 #include "search/index/proximity.h"
 
-/* Chunks double from the size that a usual query needs, so that few have to be freed. */
-#define CHUNK_SIZE_MIN (2 * KIB)
 /* With so many of a term's postings between two ids of a list, skipping begins to pay. */
 #define DENSITY_RATIO_MAX 64
 /* So many terms, as of a word and its stem, are looked at one by one faster than through a heap. */
 #define FEW_TERMS_MAX 16
-
-struct arena_chunk {
-    struct arena_chunk *next;
-};
-
-void *iterator_arena_alloc(struct iterator_arena *arena, size_t size)
-{
-    size = (size + 7) & ~(size_t)7;
-    if (size > arena->left) {
-        size_t usual = MIN(MAX(arena->total, CHUNK_SIZE_MIN), MIB);
-        size_t chunk_size = MAX(sizeof(struct arena_chunk) + size, usual);
-        struct arena_chunk *chunk = memory_alloc(chunk_size);
-        chunk->next = arena->chunks;
-        *arena = (struct iterator_arena){ chunk, (char *)(chunk + 1), chunk_size - sizeof(*chunk),
-                                          arena->total + usual };
-    }
-    arena->at += size;
-    arena->left -= size;
-    return arena->at - size;
-}
-
-void iterator_arena_fini(struct iterator_arena *arena)
-{
-    for (struct arena_chunk *chunk = arena->chunks, *next; chunk != NULL; chunk = next) {
-        next = chunk->next;
-        memory_free(chunk);
-    }
-    *arena = (struct iterator_arena){ 0 };
-}
 
 /* ---- Words and tags ---- */
 
@@ -164,19 +133,18 @@ static enum iterator_answer ask_and(struct iterator_context *context, struct sea
     }
 }
 
-/* Puts the first child in its place in the heap. Returns how many levels it has sunk. */
-static unsigned sink_first(struct search_iterator **heap, size_t count)
+static inline bool is_next_lower(const void *a, const void *b, void *context)
 {
-    struct search_iterator *sinking = heap[0];
-    size_t at = 0;
-    unsigned levels = 0;
-    for (size_t child; (child = 2 * at + 1) < count; at = child, levels++) {
-        child += child + 1 < count && heap[child + 1]->next < heap[child]->next;
-        if (heap[child]->next >= sinking->next) break;
-        heap[at] = heap[child];
-    }
-    heap[at] = sinking;
-    return levels;
+    struct search_iterator *const *left = a, *const *right = b;
+    return (*left)->next < (*right)->next;
+}
+
+/* Puts the first child in its place in the heap. Returns how many levels it has sunk. */
+static inline unsigned sink_first(struct search_iterator **children, size_t count)
+{
+    struct search_iterator *first = children[0];
+    const struct heap_array heap = { children, sizeof(void *), count, is_next_lower };
+    return heap_sink(heap, 0, &first);
 }
 
 static enum iterator_answer ask_or(struct iterator_context *context, struct search_iterator *any,
@@ -213,8 +181,7 @@ static struct id_bounds bounds_of(const struct iterator_context *context, uint64
 struct id_list *iterator_create_list(struct iterator_context *context, size_t capacity)
 {
     struct id_bounds bounds = bounds_of(context, capacity);
-    struct id_list *list =
-        iterator_arena_alloc(&context->arena, sizeof(*list) + id_list_room_size(bounds));
+    struct id_list *list = arena_alloc(&context->arena, sizeof(*list) + id_list_room_size(bounds));
     id_list_init(list, bounds, list + 1);
     return list;
 }

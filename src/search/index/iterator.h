@@ -6,6 +6,7 @@
 #ifndef EIR_SEARCH_INDEX_ITERATOR_H
 #define EIR_SEARCH_INDEX_ITERATOR_H
 
+#include "base/arena.h"
 #include "search/index/id_list.h"
 #include "search/index/index_inside.h"
 
@@ -61,21 +62,11 @@ struct search_iterator {
     };
 };
 
-/* Memory that is freed all at once. All zero is empty. */
-struct iterator_arena {
-    struct arena_chunk *chunks; /* owned; the newest first */
-    char *at;
-    size_t left, total;
-};
-
-void *iterator_arena_alloc(struct iterator_arena *arena, size_t size);
-void iterator_arena_fini(struct iterator_arena *arena);
-
 /* What the iterators of one query share. */
 struct iterator_context {
     const struct search_index *index;    /* borrowed */
     const struct doc_snapshot *snapshot; /* borrowed */
-    struct iterator_arena arena;         /* it owns the iterators */
+    struct arena arena;                  /* it owns the iterators */
     uint64_t first_id;                   /* no document has a lower one */
     size_t list_bytes_left;              /* for the lists of ranges */
     int64_t *work;                       /* borrowed for one step */

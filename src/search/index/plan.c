@@ -22,8 +22,7 @@ static uint64_t doc_count(const struct search_plan *plan)
 static struct search_iterator *create(struct search_plan *plan, enum iterator_kind kind,
                                       const struct query_node *node)
 {
-    struct search_iterator *iterator =
-        iterator_arena_alloc(&plan->context.arena, sizeof(*iterator));
+    struct search_iterator *iterator = arena_alloc(&plan->context.arena, sizeof(*iterator));
     memset(iterator, 0, sizeof(*iterator));
     iterator->kind = kind;
     iterator->node = node;
@@ -38,7 +37,7 @@ static void add_child(struct search_plan *plan, struct search_iterator *group,
     if (at == group->group.capacity) {
         group->group.capacity = MAX(4, 2 * at);
         size_t size = sizeof(struct search_iterator *);
-        void *grown = iterator_arena_alloc(&plan->context.arena, group->group.capacity * size);
+        void *grown = arena_alloc(&plan->context.arena, group->group.capacity * size);
         if (at > 0) memcpy(grown, group->group.children, at * size);
         group->group.children = grown;
     }
@@ -95,7 +94,7 @@ static enum plan_state add_words_of_stem(struct search_plan *plan, struct search
 {
     const struct search_index *index = plan->context.index;
     const struct query_node *node = group->node;
-    struct text_fields *fields = iterator_arena_alloc(&plan->context.arena, sizeof(*fields));
+    struct text_fields *fields = arena_alloc(&plan->context.arena, sizeof(*fields));
     for (size_t i = 0; i < COUNT_OF(fields->bits); i++)
         fields->bits[i] = node->text_fields.bits[i] & index->stemmed_fields.bits[i];
 
@@ -118,7 +117,7 @@ static enum plan_state add_words_of_stem(struct search_plan *plan, struct search
 static void add_marked_stem(struct search_plan *plan, struct search_iterator *group)
 {
     struct bytes stem = group->node->stem;
-    char *text = iterator_arena_alloc(&plan->context.arena, 1 + stem.size);
+    char *text = arena_alloc(&plan->context.arena, 1 + stem.size);
     text[0] = MARK_STEM;
     memcpy(text + 1, stem.data, stem.size);
     add_exact(plan, group, bytes_of(text, 1 + stem.size));
@@ -186,8 +185,7 @@ static enum plan_state add_phrase_words(struct search_plan *plan, struct search_
 static void begin_proximity(struct search_plan *plan, struct search_iterator *all)
 {
     struct search_iterator *proximity = create(plan, ITERATOR_PROXIMITY, all->node);
-    proximity->group.window =
-        iterator_arena_alloc(&plan->context.arena, sizeof(*proximity->group.window));
+    proximity->group.window = arena_alloc(&plan->context.arena, sizeof(*proximity->group.window));
     *proximity->group.window = (struct proximity_window){ 0 };
     all->group.proximity = proximity;
     plan->open_proximity_count++;
@@ -394,7 +392,7 @@ void plan_init(struct search_plan *plan, const struct search_index *index,
 
 void plan_fini(struct search_plan *plan)
 {
-    iterator_arena_fini(&plan->context.arena);
+    arena_fini(&plan->context.arena);
 }
 
 enum plan_state plan_step(struct search_plan *plan, int64_t *work)

@@ -5,6 +5,8 @@
  * cursor goes back, and no positions are copied. */
 #include "search/index/proximity.h"
 
+#include "base/heap_array.h"
+
 static struct posting posting_of(const struct search_iterator *term)
 {
     return term->term.cursor.posting;
@@ -16,18 +18,19 @@ static struct posting first_of(const struct search_iterator *operand)
     return posting_of(operand->group.children[0]);
 }
 
-static void sink_first_term(struct search_iterator *operand, int64_t *work)
+static inline bool is_posting_lower(const void *a, const void *b, void *context)
 {
-    struct search_iterator **heap = operand->group.children, *sinking = heap[0];
-    size_t at = 0, count = operand->group.count;
-    for (size_t child; (child = 2 * at + 1) < count; at = child, --*work) {
-        if (child + 1 < count &&
-            posting_is_below(posting_of(heap[child + 1]), posting_of(heap[child])))
-            child++;
-        if (!posting_is_below(posting_of(heap[child]), posting_of(sinking))) break;
-        heap[at] = heap[child];
-    }
-    heap[at] = sinking;
+    struct search_iterator *const *left = a, *const *right = b;
+    return posting_is_below(posting_of(*left), posting_of(*right));
+}
+
+/* Returns how many levels the term has sunk. */
+static unsigned sink_first_term(struct search_iterator *operand)
+{
+    struct search_iterator *first = operand->group.children[0];
+    const struct heap_array heap = { operand->group.children, sizeof(void *), operand->group.count,
+                                     is_posting_lower };
+    return heap_sink(heap, 0, &first);
 }
 
 /* Moves to the operand's first word from this position on, or beyond the document. False: the work
@@ -46,8 +49,7 @@ static bool seek_operand(struct iterator_context *context, struct search_iterato
         }
         if (has_moved && *context->work <= 0) return false;
         postings_seek(&term->term.cursor, target, context->index->version, context->work);
-        sink_first_term(operand, context->work);
-        *context->work -= 1;
+        *context->work -= operand->group.count == 1 ? 1 : 1 + sink_first_term(operand);
         target.place = position << context->index->field_bits;
     }
 }

@@ -5,6 +5,7 @@
 #include "search/index/score.h"
 
 #include "base/ensure.h"
+#include "base/heap_array.h"
 #include "base/memory.h"
 #include "search/index/score_clause.h"
 #include "search/index/word_distance.h"
@@ -163,19 +164,18 @@ static bool add_stem(struct search_scores *scores, struct score_clause *word)
 
 static enum iterator_answer ask(struct search_scores *scores, struct score_clause *clause);
 
-/* Puts the first clause in its place in the heap. Returns how many levels it has sunk. */
-static inline unsigned sink_first(struct score_clause **heap, size_t count)
+static inline bool is_next_lower(const void *a, const void *b, void *context)
 {
-    struct score_clause *sinking = heap[0];
-    size_t at = 0;
-    unsigned levels = 0;
-    for (size_t child; (child = 2 * at + 1) < count; at = child, levels++) {
-        child += child + 1 < count && heap[child + 1]->next < heap[child]->next;
-        if (heap[child]->next >= sinking->next) break;
-        heap[at] = heap[child];
-    }
-    heap[at] = sinking;
-    return levels;
+    struct score_clause *const *left = a, *const *right = b;
+    return (*left)->next < (*right)->next;
+}
+
+/* Puts the first clause in its place in the heap. Returns how many levels it has sunk. */
+static inline unsigned sink_first(struct score_clause **children, size_t count)
+{
+    struct score_clause *first = children[0];
+    const struct heap_array heap = { children, sizeof(void *), count, is_next_lower };
+    return heap_sink(heap, 0, &first);
 }
 
 static enum iterator_answer ask_any(struct search_scores *scores, struct score_clause *any)

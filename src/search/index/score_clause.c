@@ -24,7 +24,7 @@ static enum score_kind kind_of(const struct query_node *node)
 static struct score_clause *create(struct search_plan *plan, enum score_kind kind,
                                    const struct query_node *node)
 {
-    struct score_clause *clause = iterator_arena_alloc(&plan->context.arena, sizeof(*clause));
+    struct score_clause *clause = arena_alloc(&plan->context.arena, sizeof(*clause));
     *clause = (struct score_clause){
         .kind = kind, .node = node, .next_node = node->first_child, .idf = NAN
     };
@@ -44,7 +44,7 @@ static struct score_clause *add_child(struct search_plan *plan, struct score_cla
     uint32_t at = parent->count++;
     if ((at & (at - 1)) == 0) {
         size_t size = sizeof(struct score_clause *);
-        void *grown = iterator_arena_alloc(&plan->context.arena, MAX(2 * at, 1) * size);
+        void *grown = arena_alloc(&plan->context.arena, MAX(2 * at, 1) * size);
         if (at > 0) memcpy(grown, parent->children, at * size);
         parent->children = grown;
     }
@@ -93,10 +93,10 @@ static enum plan_state add_terms(struct search_plan *plan, struct score_clause *
     struct search_iterator **terms = are_several ? word->terms->group.children : &word->terms;
     size_t count = are_several ? word->terms->group.count : 1;
     if (word->stem == NULL && word->node->kind == QUERY_WORD && word->node->stem.size > 0) {
-        struct iterator_arena *arena = &plan->context.arena;
-        word->stem = iterator_arena_alloc(arena, sizeof(*word->stem));
+        struct arena *arena = &plan->context.arena;
+        word->stem = arena_alloc(arena, sizeof(*word->stem));
         *word->stem = (struct score_stem){
-            .words.lists = iterator_arena_alloc(arena, count * sizeof(void *)),
+            .words.lists = arena_alloc(arena, count * sizeof(void *)),
             .words.fields = &plan->context.index->stemmed_fields,
             .idf = NAN,
         };

@@ -2,6 +2,7 @@
 #include "search/index/top_rows.h"
 
 #include "base/ensure.h"
+#include "base/heap_array.h"
 #include "base/memory.h"
 #include <math.h>
 
@@ -39,26 +40,32 @@ bool top_rows_is_before(const struct top_rows *top, const struct ranked_row *a,
     return comes_before(top, a, b, &work);
 }
 
+struct row_comparison {
+    const struct top_rows *top; /* borrowed */
+    int64_t *work;              /* borrowed */
+};
+
+static inline bool comes_after(const void *a, const void *b, void *context)
+{
+    const struct row_comparison *comparison = context;
+    return comes_before(comparison->top, b, a, comparison->work);
+}
+
 /* Puts the row into the gap at the top of a heap of `count` rows. */
 static void sink(struct top_rows *top, struct ranked_row row, size_t count, int64_t *work)
 {
-    struct ranked_row *rows = top->rows;
-    size_t at = 0;
-    for (size_t child; (child = 2 * at + 1) < count; at = child) {
-        child += child + 1 < count && comes_before(top, &rows[child], &rows[child + 1], work);
-        if (!comes_before(top, &row, &rows[child], work)) break;
-        rows[at] = rows[child];
-    }
-    rows[at] = row;
+    struct row_comparison comparison = { top, work };
+    const struct heap_array heap = { top->rows, sizeof(row), count, comes_after, &comparison };
+    heap_sink(heap, 0, &row);
 }
 
 /* Takes the row at `at` into the heap before it. */
 static void lift(struct top_rows *top, size_t at, int64_t *work)
 {
-    struct ranked_row *rows = top->rows, row = rows[at];
-    for (; at > 0 && comes_before(top, &rows[(at - 1) / 2], &row, work); at = (at - 1) / 2)
-        rows[at] = rows[(at - 1) / 2];
-    rows[at] = row;
+    struct ranked_row row = top->rows[at];
+    struct row_comparison comparison = { top, work };
+    const struct heap_array heap = { top->rows, sizeof(row), at + 1, comes_after, &comparison };
+    heap_lift(heap, at, &row);
 }
 
 void top_rows_clear(struct top_rows *top)

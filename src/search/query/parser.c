@@ -1,23 +1,12 @@
 /* What the parts of the query parser share: errors, the request's memory, nodes and parameters.
  *
- * A request is cut from a few blocks that are freed together, so a parser that fails has nothing to
- * undo, and no tree is freed by recursion. */
+ * A request lies in an arena, so a parser that fails has nothing to undo, and no tree is freed by
+ * recursion. */
 #include "search/query/parser.h"
 
-#include "base/memory.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-/* Most requests fit the first block. Each further one is twice as large, up to the last size. */
-#define BLOCK_SIZE_FIRST 960
-#define BLOCK_SIZE_LAST  (64 * KIB)
-
-struct request_block {
-    struct request_block *next; /* owned */
-    size_t size, used;
-    char data[];
-};
 
 /* ---- Errors ---- */
 
@@ -62,41 +51,16 @@ bool parser_expect(struct query_parser *parser, const char *literal)
 
 /* ---- Memory ---- */
 
-static void *allocate(struct query_parser *parser, size_t size)
-{
-    size = (size + 7) & ~(size_t)7;
-    struct request_block *block = parser->request->blocks;
-    if (block == NULL || block->size - block->used < size) {
-        size_t room = block == NULL ? BLOCK_SIZE_FIRST : 2 * block->size;
-        if (room > BLOCK_SIZE_LAST) room = BLOCK_SIZE_LAST;
-        if (room < size) room = size;
-        block = memory_alloc(sizeof(*block) + room);
-        *block = (struct request_block){ .next = parser->request->blocks, .size = room };
-        parser->request->blocks = block;
-        parser->request->size += memory_class(sizeof(*block) + room);
-    }
-    block->used += size;
-    return block->data + block->used - size;
-}
-
 void *parser_alloc_zero(struct query_parser *parser, size_t size)
 {
-    return memset(allocate(parser, size), 0, size);
+    return memset(arena_alloc(&parser->request->arena, size), 0, size);
 }
 
 struct bytes parser_keep(struct query_parser *parser, struct bytes text)
 {
     if (text.size == 0) return BYTES_EMPTY;
-    return bytes_of(memcpy(allocate(parser, text.size), text.data, text.size), text.size);
-}
-
-void parser_free_blocks(struct request_block *blocks)
-{
-    while (blocks != NULL) {
-        struct request_block *next = blocks->next;
-        memory_free(blocks);
-        blocks = next;
-    }
+    void *copy = arena_alloc(&parser->request->arena, text.size);
+    return bytes_of(memcpy(copy, text.data, text.size), text.size);
 }
 
 /* ---- Nodes ---- */

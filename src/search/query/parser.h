@@ -59,7 +59,6 @@ bool parser_expect(struct query_parser *parser, const char *literal);
 /* Memory that the request owns. */
 void *parser_alloc_zero(struct query_parser *parser, size_t size);
 struct bytes parser_keep(struct query_parser *parser, struct bytes text);
-void parser_free_blocks(struct request_block *blocks);
 
 struct query_node *parser_node(struct query_parser *parser, enum query_kind kind);
 struct node_list {

@@ -576,7 +576,7 @@ void search_request_peek(const struct bytes *argv, size_t argc, time_ms *timeout
 void search_request_destroy(struct search_request *request)
 {
     if (request == NULL) return;
-    parser_free_blocks(request->blocks);
+    arena_fini(&request->arena);
     memory_free(request->statistics);
     memory_free(request);
 }

@@ -3,6 +3,7 @@
 #ifndef EIR_SEARCH_QUERY_REQUEST_H
 #define EIR_SEARCH_QUERY_REQUEST_H
 
+#include "base/arena.h"
 #include "search/definition.h"
 #include "search/points.h"
 
@@ -172,8 +173,7 @@ struct search_request {
     unsigned dialect;   /* 0: the client has named none */
     time_ms timeout_ms; /* -1: the client has named none */
 
-    size_t size;                  /* of its blocks */
-    struct request_block *blocks; /* private: all that the request points to lies in these */
+    struct arena arena; /* all that the request points to lies in it */
 };
 
 static inline size_t search_statistics_size(const struct search_request *request)

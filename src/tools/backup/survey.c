@@ -2,13 +2,12 @@
 #include "tools/backup/survey.h"
 
 #include "base/ensure.h"
-#include "base/index_record.h"
-#include "base/index_time.h"
 #include "base/memory.h"
+#include "index_format/record.h"
+#include "index_format/time.h"
 #include "persist/snapshot.h"
 #include <stdio.h>
 
-#define KEY_OVERHEAD       18 /* a small key's memory in bytes, apart from its name and value */
 #define LARGE_VALUE_SIZE   (1 * MIB)
 #define LIBRARIES_MAX      10000
 #define LIBRARIES_SIZE_MAX (64 * MIB)
@@ -39,6 +38,7 @@ void survey_destroy(struct snapshot_survey *survey)
     }
     for (size_t i = 0; i < survey->library_count; i++) buffer_fini(&survey->libraries[i]);
     memory_free(survey->libraries);
+    key_counts_fini(&survey->counts);
     buffer_fini(&survey->indexes);
     buffer_fini(&survey->index_names);
     memory_free(survey->parts);
@@ -125,10 +125,9 @@ static void see_record(struct part_survey *part, const struct snapshot_record *r
     survey->has_filters[1] |= record->module_type == MODULE_VALKEY_BLOOM;
     part->key_count++;
     survey->key_count++;
+    key_counts_add(&survey->counts, part->database, slot);
     if (record->expiry_ms != EXPIRY_NONE && record->expiry_ms <= survey->wall_ms)
         survey->expired_count++;
-    else
-        survey->slot_bytes[slot] += KEY_OVERHEAD + record->key.size + record->skipped_size;
 }
 
 static void note_if_large(struct part_survey *part, const struct snapshot_sighting *sighting)
@@ -145,6 +144,7 @@ static void see(void *context, const struct snapshot_sighting *sighting)
         survey->observe(survey->observer, (size_t)(part - survey->parts), sighting);
     if (sighting->sight == SNAPSHOT_SEES_RECORD) see_record(part, sighting->record);
     if (sighting->sight == SNAPSHOT_SEES_RECORD) note_if_large(part, sighting);
+    if (sighting->sight == SNAPSHOT_SEES_DATABASE) part->database = (uint32_t)sighting->number;
     if (sighting->sight == SNAPSHOT_SEES_KEY) part->key_offset = sighting->offset;
     if (sighting->is_relaxed) survey->later_version = (int)sighting->number;
     if (sighting->sight == SNAPSHOT_SEES_LIBRARY) see_library(survey, sighting->value);

@@ -5,6 +5,7 @@
 #define EIR_TOOLS_BACKUP_SURVEY_H
 
 #include "base/database_set.h"
+#include "tools/backup/key_counts.h"
 #include "tools/backup/manifest.h"
 
 struct snapshot_survey;
@@ -16,6 +17,7 @@ struct part_survey {
     struct snapshot_reader *reader;
     const struct backup_part *entry; /* borrowed; this snapshot's entry in the backup's manifest */
     uint64_t key_count; /* the number of keys, expired or not, in the slots the snapshot covers */
+    uint32_t database;  /* of the keys that are being read */
     bool has_checksum;  /* the RDB file has a checksum of its own */
     bool has_excess;    /* bytes follow the end of the snapshot */
     char first_excess;
@@ -44,12 +46,11 @@ struct snapshot_survey {
     /* The pinned and the ordinary databases that have keys. Numbers from DATABASE_SET_LIMIT on are
      * left out. */
     struct database_set pinned, ordinary;
-    /* Estimated memory of each slot's keys. It lacks the overhead of elements, so it is low. */
-    uint64_t slot_bytes[SLOT_COUNT];
+    struct key_counts counts; /* of the keys, expired or not */
     struct buffer *libraries; /* owned; the code of the function libraries, the first per name */
     size_t library_count, library_bytes;
     size_t conflict_count; /* libraries left out because their name was taken */
-    /* The records of the search indexes (base/index_record.h), the first of each name. */
+    /* The records of the search indexes (index_format/record.h), the first of each name. */
     struct buffer indexes;
     struct buffer index_names; /* a list of the same form, with index_record_describe of each */
     size_t index_count;

@@ -3,6 +3,7 @@
 #include "tools/benchmark/options.h"
 #include "tools/benchmark/run.h"
 #include "tools/benchmark/scenarios.h"
+#include "tools/common/version.h"
 #include <stdio.h>
 
 static int run(const struct benchmark_options *options)
@@ -12,10 +13,10 @@ static int run(const struct benchmark_options *options)
         return 0;
     }
     if (options->shows_version) {
-        printf("eir-benchmark %s\n", EIR_VERSION);
+        version_print("eir-benchmark");
         return 0;
     }
-    if (options->others.count > 0 || options->scenario != NULL) return benchmark_scenario(options);
+    if (options->verb >= BENCHMARK_COMPARE) return benchmark_scenario(options);
     return benchmark_run(options);
 }
 

@@ -5,6 +5,7 @@
 #include "tools/benchmark/options.h"
 
 #include "base/memory.h"
+#include "tools/benchmark/tests.h"
 #include "tools/common/advice.h"
 #include "tools/common/option_table.h"
 #include "tools/common/uri.h"
@@ -16,126 +17,179 @@ enum { OPTION_NUMBERS = OPTION_CUSTOM, OPTION_PEER, OPTION_URI, OPTION_UNSUPPORT
 #define PLACE(field) offsetof(struct benchmark_options, field)
 
 /* clang-format off */
+#define FOR(verb)      OPTION_VERB(BENCHMARK_##verb)
+#define LOADING        (FOR(TESTS) | FOR(COMMAND))
+#define CONNECTING     (LOADING | FOR(WAIT))
+/* These comparisons run each test of -t for all combinations of -c, -d and -P. */
+#define PIPELINED_GRID (FOR(COMPARE) | FOR(CPU) | FOR(CLUSTER))
+#define GRID           (PIPELINED_GRID | FOR(LATENCY))
+
+static const char *const verb_names[BENCHMARK_VERB_COUNT] = {
+    [BENCHMARK_TESTS] = "the standard tests",
+    [BENCHMARK_COMMAND] = "a custom command",
+    [BENCHMARK_WAIT] = "-I",
+    [BENCHMARK_COMPARE] = "--compare",
+    [BENCHMARK_CPU] = "--scenario cpu",
+    [BENCHMARK_LATENCY] = "--scenario latency",
+    [BENCHMARK_MEMORY] = "--scenario memory",
+    [BENCHMARK_GROWTH] = "--scenario growth",
+    [BENCHMARK_IDLE] = "--scenario idle",
+    [BENCHMARK_CLUSTER] = "--scenario cluster",
+    [BENCHMARK_TYPES] = "--scenario types",
+    [BENCHMARK_ELEMENTS] = "--scenario elements",
+    [BENCHMARK_CACHE] = "--scenario cache",
+    [BENCHMARK_SNAPSHOT] = "--scenario snapshot",
+    [BENCHMARK_SEARCH] = "--scenario search",
+    [BENCHMARK_SEARCH_SHARDS] = "--scenario search-shards",
+    [BENCHMARK_VECTORS] = "--scenario vectors",
+    [BENCHMARK_FAIRNESS] = "--scenario fairness",
+    [BENCHMARK_REPLICA] = "--scenario replica",
+    [BENCHMARK_SCRIPTS] = "--scenario scripts",
+    [BENCHMARK_THREADS] = "--scenario threads",
+    [BENCHMARK_PROXY] = "--scenario proxy",
+    [BENCHMARK_SWEEP] = "--scenario sweep",
+};
+
 static const struct tool_option rows[] = {
     { "-h", OPTION_OWN_TEXT, PLACE(host), "<hostname>", 0, 0,
-      "Server hostname (default 127.0.0.1)" },
-    { "-p", OPTION_NUMBER, PLACE(port), "<port>", 0, 65535, "Server port (default 6379)" },
+      "Server hostname (default 127.0.0.1)", CONNECTING },
+    { "-p", OPTION_NUMBER, PLACE(port), "<port>", 0, 65535, "Server port (default 6379)",
+      CONNECTING },
     { "-s", OPTION_TEXT, PLACE(socket_path), "<socket>", 0, 0,
-      "Server socket (overrides host and port)" },
-    { "-a", OPTION_OWN_TEXT, PLACE(password), "<password>", 0, 0, "Password" },
+      "Server socket (overrides host and port)", CONNECTING },
+    { "-a", OPTION_OWN_TEXT, PLACE(password), "<password>", 0, 0, "Password", CONNECTING },
     { "--user", OPTION_OWN_TEXT, PLACE(user), "<username>", 0, 0,
-      "ACL user name for AUTH; needs -a" },
-    { "-u", OPTION_URI, 0, "<uri>", 0, 0, "Server URI: valkey://user:password@host:port/dbnum" },
+      "ACL user name for AUTH; needs -a", CONNECTING },
+    { "-u", OPTION_URI, 0, "<uri>", 0, 0, "Server URI: valkey://user:password@host:port/dbnum",
+      CONNECTING },
     { "-c", OPTION_NUMBERS, PLACE(clients), "<clients>", 1, 1000000,
-      "Parallel connections (default 50)" },
+      "Parallel connections (default 50)",
+      CONNECTING | GRID | FOR(GROWTH) | FOR(TYPES) | FOR(FAIRNESS) | FOR(REPLICA) | FOR(SCRIPTS) |
+      FOR(THREADS) | FOR(PROXY) | FOR(SWEEP) },
     { "-n", OPTION_NUMBER, PLACE(request_count), "<requests>", 1, INT64_MAX,
-      "Total number of requests (default 100000)" },
+      "Total number of requests (default 100000)",
+      LOADING | GRID | FOR(TYPES) | FOR(SCRIPTS) | FOR(CACHE) | FOR(SEARCH) | FOR(SEARCH_SHARDS) |
+      FOR(VECTORS) | FOR(THREADS) | FOR(PROXY) | FOR(SWEEP) },
     { "--duration", OPTION_NUMBER, PLACE(duration_s), "<seconds>", 1, 1000000,
-      "Run each test for this long (not with -n)" },
+      "Run each test for this long (not with -n)",
+      LOADING | FOR(GROWTH) | FOR(IDLE) | FOR(FAIRNESS) | FOR(REPLICA) | FOR(THREADS) |
+      FOR(PROXY) | FOR(VECTORS) },
     { "--warmup", OPTION_NUMBER, PLACE(warmup_s), "<seconds>", 1, 1000000,
-      "Run for this long before recording results" },
+      "Run for this long before recording results", LOADING | FOR(THREADS) },
     { "-d", OPTION_NUMBERS, PLACE(sizes), "<size>", 1, 1 << 30,
-      "Size of values in bytes (default 3)" },
+      "Size of values in bytes (default 3)",
+      LOADING | GRID | FOR(GROWTH) | FOR(CACHE) | FOR(REPLICA) | FOR(THREADS) | FOR(PROXY) },
     { "--dbnum", OPTION_NUMBER, PLACE(database), "<db>", 0, INT32_MAX,
-      "SELECT this database (default 0)" },
-    { "-3", OPTION_FLAG, PLACE(speaks_resp3), NULL, 0, 0, "Use RESP3" },
+      "SELECT this database (default 0)", CONNECTING },
+    { "-3", OPTION_FLAG, PLACE(speaks_resp3), NULL, 0, 0, "Use RESP3", CONNECTING },
     { "--threads", OPTION_NUMBER, PLACE(thread_count), "<num>", 1, 500,
-      "Number of client threads" },
+      "Number of client threads", CONNECTING | FOR(THREADS) },
     { "--cluster", OPTION_FLAG, PLACE(is_cluster), NULL, 0, 0,
-      "Cluster mode; keys in custom commands must contain \"{tag}\"" },
+      "Cluster mode; keys in custom commands must contain \"{tag}\"", CONNECTING },
     { "--rfr", OPTION_TEXT, PLACE(replica_mode), "<mode>", 0, 0,
-      "Read from replicas: no (default), yes (replicas only), all (all nodes)" },
+      "Read from replicas: no (default), yes (replicas only), all (all nodes)", CONNECTING },
     { "--enable-tracking", OPTION_FLAG, PLACE(is_tracking), NULL, 0, 0,
-      "Send CLIENT TRACKING on before the tests" },
+      "Send CLIENT TRACKING on before the tests", CONNECTING },
     { "-k", OPTION_NUMBER, PLACE(keep_alive), "<boolean>", 0, 1,
-      "1=keep alive 0=reconnect (default 1)" },
+      "1=keep alive 0=reconnect (default 1)", LOADING },
     { "-r", OPTION_NUMBER, PLACE(keyspace), "<keyspacelen>", 1, INT64_C(1000000000000),
-      "Random keys, members and scores: __rand_int__ is 0 to keyspacelen-1" },
+      "Random keys, members and scores: __rand_int__ is 0 to keyspacelen-1",
+      ~(FOR(WAIT) | FOR(SWEEP)) },
     { "--sequential", OPTION_FLAG, PLACE(is_sequential), NULL, 0, 0,
-      "With -r, use sequential instead of random numbers" },
+      "With -r, use sequential instead of random numbers", LOADING },
     { "-P", OPTION_NUMBERS, PLACE(pipelines), "<numreq>", 1, 100000,
-      "Pipeline <numreq> requests (default 1)" },
-    { "-q", OPTION_FLAG, PLACE(is_quiet), NULL, 0, 0, "Quiet: print one line per test" },
+      "Pipeline <numreq> requests (default 1)",
+      LOADING | PIPELINED_GRID | FOR(GROWTH) | FOR(TYPES) | FOR(FAIRNESS) | FOR(REPLICA) |
+      FOR(SCRIPTS) | FOR(THREADS) | FOR(PROXY) | FOR(SWEEP) | FOR(VECTORS) },
+    { "-q", OPTION_FLAG, PLACE(is_quiet), NULL, 0, 0, "Quiet: print one line per test", ALL_VERBS },
     { "--precision", OPTION_NUMBER, PLACE(precision), "<num>", 0, 3,
-      "Ignored; latencies always have three decimals" },
-    { "--csv", OPTION_FLAG, PLACE(is_csv), NULL, 0, 0, "Print results as CSV" },
-    { "--json", OPTION_FLAG, PLACE(is_json), NULL, 0, 0, "Print results as one JSON object" },
-    { "-l", OPTION_FLAG, PLACE(is_endless), NULL, 0, 0, "Run the tests forever" },
+      "Ignored; latencies always have three decimals", ALL_VERBS },
+    { "--csv", OPTION_FLAG, PLACE(is_csv), NULL, 0, 0, "Print results as CSV", CONNECTING },
+    { "--json", OPTION_FLAG, PLACE(is_json), NULL, 0, 0, "Print results as one JSON object",
+      ALL_VERBS },
+    { "-l", OPTION_FLAG, PLACE(is_endless), NULL, 0, 0, "Run the tests forever", LOADING },
     { "-t", OPTION_TEXT, PLACE(tests), "<tests>", 0, 0,
-      "Run only these tests (comma-separated)" },
-    { "-I", OPTION_FLAG, PLACE(is_idle), NULL, 0, 0, "Idle mode: open the connections and wait" },
+      "Run only these tests (comma-separated)",
+      FOR(TESTS) | GRID | FOR(TYPES) | FOR(ELEMENTS) | FOR(SNAPSHOT) | FOR(SEARCH) |
+      FOR(SEARCH_SHARDS) | FOR(VECTORS) | FOR(SCRIPTS) | FOR(THREADS) | FOR(SWEEP) },
+    { "-I", OPTION_FLAG, PLACE(is_idle), NULL, 0, 0, "Idle mode: open the connections and wait",
+      FOR(WAIT) },
     { "-x", OPTION_FLAG, PLACE(reads_last_argument), NULL, 0, 0,
-      "Read the last argument from standard input" },
+      "Read the last argument from standard input", FOR(COMMAND) },
     { "--rps", OPTION_NUMBER, PLACE(rate), "<requests>", 0, INT64_C(1000000000),
-      "Limit on requests per second (default 0: no limit)" },
+      "Limit on requests per second (default 0: no limit)", LOADING | FOR(LATENCY) | FOR(GROWTH) },
     { "--seed", OPTION_NUMBER, PLACE(seed), "<num>", 0, INT64_MAX,
-      "Seed of the random number generator" },
+      "Seed of the random number generator", ALL_VERBS },
     { "--num-functions", OPTION_NUMBER, PLACE(function_count), "<num>", 1, 100000,
-      "Functions per library in the function_load test (default 10)" },
+      "Functions per library in the function_load test (default 10)", FOR(TESTS) },
     { "--num-keys-in-fcall", OPTION_NUMBER, PLACE(function_keys), "<num>", 1, 100000,
-      "Keys per call in the fcall test (default 1)" },
-    { "--help", OPTION_FLAG, PLACE(shows_help), NULL, 0, 0, "Print this help" },
-    { "--version", OPTION_FLAG, PLACE(shows_version), NULL, 0, 0, "Print the version" },
+      "Keys per call in the fcall test (default 1)", FOR(TESTS) },
+    { "--help", OPTION_FLAG, PLACE(shows_help), NULL, 0, 0, "Print this help", ALL_VERBS },
+    { "--version", OPTION_FLAG, PLACE(shows_version), NULL, 0, 0, "Print the version", ALL_VERBS },
     { "--sync", OPTION_FLAG, PLACE(is_synchronous), NULL, 0, 0,
-      "Send CLIENT SYNC ON before the tests; needs Eir with cluster-sync-copies" },
+      "Send CLIENT SYNC ON before the tests; needs Eir with cluster-sync-copies", CONNECTING },
     { "--compare", OPTION_PEER, PLACE(others), "<path>", 0, 0,
-      "Start this server and Eir, and measure them alternately; -c, -d and -P may be lists" },
+      "Start this server and Eir, and measure them alternately; -c, -d and -P may be lists",
+      ~CONNECTING },
     { "--server", OPTION_TEXT, PLACE(server), "<path>", 0, 0,
-      "Eir's server for --compare (default: eir-server next to this program)" },
+      "Eir's server for --compare (default: eir-server next to this program)", ~CONNECTING },
     { "--server-args", OPTION_TEXT, PLACE(server_arguments), "<options>", 0, 0,
-      "Extra options for Eir's server" },
+      "Extra options for Eir's server", ~CONNECTING },
     { "--compare-args", OPTION_TEXT, PLACE(other_arguments), "<options>", 0, 0,
-      "Extra options for the other servers" },
+      "Extra options for the other servers", ~CONNECTING },
     { "--rounds", OPTION_NUMBER, PLACE(rounds), "<num>", 1, 1000,
-      "Rounds of a comparison (default 15)" },
+      "Rounds of a comparison (default 15)",
+      ~(CONNECTING | FOR(MEMORY) | FOR(GROWTH) | FOR(ELEMENTS) | FOR(CACHE)) },
     { "--scenario", OPTION_TEXT, PLACE(scenario), "<name>", 0, 0,
-      "Scenario for --compare (listed below)" },
+      "Scenario for --compare (listed below)", ~CONNECTING },
     { "--parts", OPTION_TEXT, PLACE(parts), "<parts>", 0, 0,
-      "Run only these parts of the scenario threads (comma-separated)" },
+      "Run only these parts of the scenario threads (comma-separated)", FOR(THREADS) },
     { "--share-cores", OPTION_FLAG, PLACE(shares_cores), NULL, 0, 0,
-      "Try the scenario threads on too few cores; its figures then mean nothing" },
+      "Try the scenario threads on too few cores; its figures then mean nothing", FOR(THREADS) },
     { "--vectors", OPTION_TEXT, PLACE(vectors.base_path), "<file>", 0, 0,
-      "The fvecs file that the scenario vectors loads" },
+      "The fvecs file that the scenario vectors loads", FOR(VECTORS) },
     { "--queries", OPTION_TEXT, PLACE(vectors.query_path), "<file>", 0, 0,
-      "The fvecs file with its queries" },
+      "The fvecs file with its queries", FOR(VECTORS) },
     { "--truth", OPTION_TEXT, PLACE(vectors.truth_path), "<file>", 0, 0,
-      "The ivecs file with their neighbours (default: computed, and kept beside --vectors)" },
+      "The ivecs file with their neighbours (default: computed, and kept beside --vectors)",
+      FOR(VECTORS) },
     { "--metric", OPTION_TEXT, PLACE(vectors.metric), "<name>", 0, 0,
-      "DISTANCE_METRIC of the vectors: L2 (default), IP or COSINE" },
+      "DISTANCE_METRIC of the vectors: L2 (default), IP or COSINE", FOR(VECTORS) },
     { "--hnsw-m", OPTION_NUMBER, PLACE(vectors.m), "<num>", 2, 512,
-      "M of their index (default 16)" },
+      "M of their index (default 16)", FOR(VECTORS) },
     { "--ef-construction", OPTION_NUMBER, PLACE(vectors.ef_construction), "<num>", 1, 4096,
-      "EF_CONSTRUCTION of their index (default 200)" },
+      "EF_CONSTRUCTION of their index (default 200)", FOR(VECTORS) },
     { "--server-core", OPTION_NUMBER, PLACE(server_core), "<core>", 0, 1023,
-      "CPU core for the servers (default: the first)" },
+      "CPU core for the servers (default: the first)", ~CONNECTING },
     { "--client-core", OPTION_NUMBER, PLACE(client_core), "<core>", 0, 1023,
-      "CPU core for the clients (default: the last)" },
+      "CPU core for the clients (default: the last)", ~CONNECTING },
     { "--tls", OPTION_FLAG, PLACE(tls.is_wanted), NULL, 0, 0,
-      "Connect with TLS; --compare also passes --cert, --key and --cacert to its servers" },
+      "Connect with TLS; --compare also passes --cert, --key and --cacert to its servers",
+      ALL_VERBS },
     { "--sni", OPTION_TEXT, PLACE(tls.name), "<host>", 0, 0,
-      "Server name for TLS (SNI)" },
+      "Server name for TLS (SNI)", ALL_VERBS },
     { "--cacert", OPTION_TEXT, PLACE(tls.options.ca_file), "<file>", 0, 0,
-      "CA certificates to trust (default: the system's)" },
+      "CA certificates to trust (default: the system's)", ALL_VERBS },
     { "--cacertdir", OPTION_TEXT, PLACE(tls.options.ca_directory), "<dir>", 0, 0,
-      "Directory of CA certificates to trust" },
+      "Directory of CA certificates to trust", ALL_VERBS },
     { "--insecure", OPTION_FLAG, PLACE(tls.options.trusts_all), NULL, 0, 0,
-      "Do not verify the server's certificate" },
+      "Do not verify the server's certificate", ALL_VERBS },
     { "--cert", OPTION_TEXT, PLACE(tls.options.client.certificate_file), "<file>", 0, 0,
-      "Client certificate" },
+      "Client certificate", ALL_VERBS },
     { "--key", OPTION_TEXT, PLACE(tls.options.client.key_file), "<file>", 0, 0,
-      "Private key of the client certificate" },
+      "Private key of the client certificate", ALL_VERBS },
     { "--tls-ciphers", OPTION_TEXT, PLACE(tls.options.ciphers), "<list>", 0, 0,
-      "Ciphers for TLS 1.2 and earlier" },
+      "Ciphers for TLS 1.2 and earlier", ALL_VERBS },
     { "--tls-ciphersuites", OPTION_TEXT, PLACE(tls.options.ciphersuites), "<list>", 0, 0,
-      "Cipher suites for TLS 1.3" },
-    { "--mptcp", OPTION_UNSUPPORTED, 0, NULL, 0, 0, NULL },
-    { "--fuzz", OPTION_UNSUPPORTED, 0, NULL, 0, 0, NULL },
-    { "--fuzz-mode", OPTION_UNSUPPORTED, 0, "<modes>", 0, 0, NULL },
-    { "--fuzz-loglevel", OPTION_UNSUPPORTED, 0, "<level>", 0, 0, NULL },
+      "Cipher suites for TLS 1.3", ALL_VERBS },
+    { "--mptcp", OPTION_UNSUPPORTED, 0, NULL, 0, 0, NULL, ALL_VERBS },
+    { "--fuzz", OPTION_UNSUPPORTED, 0, NULL, 0, 0, NULL, ALL_VERBS },
+    { "--fuzz-mode", OPTION_UNSUPPORTED, 0, "<modes>", 0, 0, NULL, ALL_VERBS },
+    { "--fuzz-loglevel", OPTION_UNSUPPORTED, 0, "<level>", 0, 0, NULL, ALL_VERBS },
 };
 /* clang-format on */
 
-static const struct tool_option_table table = { OPTION_ROWS(rows) };
+const struct tool_option_table benchmark_option_table = { OPTION_ROWS(rows) };
 
 static bool refuse(const char *format, const char *first, const char *second)
 {
@@ -277,9 +331,60 @@ void benchmark_options_print_help(void)
            "  $ eir-benchmark --compare /usr/bin/valkey-server --scenario memory --json\n");
 }
 
+static const char *scenario_name(enum benchmark_verb verb)
+{
+    return verb_names[verb] + strlen("--scenario ");
+}
+
+static bool find_scenario(const char *name, enum benchmark_verb *verb)
+{
+    for (*verb = BENCHMARK_COMPARE + 1; *verb < BENCHMARK_VERB_COUNT; ++*verb)
+        if (strcmp(scenario_name(*verb), name) == 0) return true;
+    fprintf(stderr, "Unknown scenario \"%s\"; available:", name);
+    for (enum benchmark_verb each = BENCHMARK_COMPARE + 1; each < BENCHMARK_VERB_COUNT; each++)
+        fprintf(stderr, " %s", scenario_name(each));
+    fprintf(stderr, "\n");
+    return false;
+}
+
+static bool choose_verb(struct benchmark_options *options, const struct given_options *given)
+{
+    if (options->scenario != NULL && options->scenario[0] != '\0') {
+        if (!find_scenario(options->scenario, &options->verb)) return false;
+    } else if (options->scenario != NULL || options->others.count > 0) {
+        options->verb = BENCHMARK_COMPARE;
+    } else if (options->is_idle) {
+        options->verb = BENCHMARK_WAIT;
+    } else {
+        options->verb = options->argc > 0 ? BENCHMARK_COMMAND : BENCHMARK_TESTS;
+    }
+    const char *name = verb_names[options->verb];
+    const char *refused = given_options_find_refused(given, options->verb);
+    if (refused != NULL) return refuse(OPTION_REFUSED, refused, name);
+    return options->argc == 0 || options->verb == BENCHMARK_COMMAND ||
+           refuse("%s runs no custom command: %s", name, options->argv[0]);
+}
+
+static bool check_standard_tests(struct bytes names)
+{
+    bool is_known = true;
+    for (struct bytes part; is_known && bytes_next_part(&names, ',', &part);) {
+        char *name = bytes_copy_text(part);
+        is_known = part.size == 0;
+        for (size_t i = 0; i < benchmark_test_count; i++)
+            is_known |= benchmark_test_is_selected(&benchmark_tests[i], name);
+        if (!is_known) refuse("Unknown test \"%s\" in %s", name, "-t");
+        memory_free(name);
+    }
+    return is_known;
+}
+
 static bool check(const struct benchmark_options *options)
 {
-    bool is_vectors = options->scenario != NULL && strcmp(options->scenario, "vectors") == 0;
+    if (options->verb == BENCHMARK_TESTS && options->tests != NULL &&
+        !check_standard_tests(bytes_text(options->tests)))
+        return false;
+    bool is_vectors = options->verb == BENCHMARK_VECTORS;
     if (options->request_count > 0 && options->duration_s > 0 && !is_vectors)
         return refuse("Options %s and %s are mutually exclusive", "-n", "--duration");
     if (options->user != NULL && options->password == NULL)
@@ -292,26 +397,12 @@ static bool check(const struct benchmark_options *options)
     if (options->is_json && (options->is_idle || options->is_endless))
         return refuse("Option %s prints its result at the end, and %s has none", "--json",
                       options->is_idle ? "-I" : "-l");
-    bool is_comparison = options->others.count > 0 || options->scenario != NULL;
+    bool is_comparison = options->verb >= BENCHMARK_COMPARE;
     bool has_lists =
         options->clients.count > 1 || options->sizes.count > 1 || options->pipelines.count > 1;
     if (has_lists && !is_comparison) return refuse("Lists of numbers need %s%s", "--compare", "");
-    bool is_sweep = options->scenario != NULL && strcmp(options->scenario, "sweep") == 0;
-    if (options->others.count > 1 && !is_sweep)
+    if (options->others.count > 1 && options->verb != BENCHMARK_SWEEP)
         return refuse("More than one %s needs %s", "--compare", "--scenario sweep");
-    bool is_threads = options->scenario != NULL && strcmp(options->scenario, "threads") == 0;
-    if ((options->parts != NULL || options->shares_cores) && !is_threads)
-        return refuse("Option %s needs %s", options->parts != NULL ? "--parts" : "--share-cores",
-                      "--scenario threads");
-    static const struct vector_scenario_options none;
-    if (!is_vectors && memcmp(&options->vectors, &none, sizeof(none)) != 0)
-        return refuse("%s and the options of its index need %s", "--vectors", "--scenario vectors");
-    if (is_comparison && options->is_synchronous)
-        return refuse("Option %s needs a cluster, and %s starts single servers", "--sync",
-                      "--compare");
-    if (is_comparison && options->argc > 0)
-        return refuse("%s runs only the tests of -t, not a custom command: %s", "--compare",
-                      options->argv[0]);
     return true;
 }
 
@@ -341,6 +432,7 @@ bool benchmark_options_read(struct benchmark_options *options, int argc, char **
                                            .rounds = 0,
                                            .server_core = -1,
                                            .client_core = -1 };
+    struct given_options given = { 0 };
     int index = 1;
     for (; index < argc && argv[index][0] == '-'; index++) {
         const char *name = argv[index];
@@ -348,8 +440,8 @@ bool benchmark_options_read(struct benchmark_options *options, int argc, char **
             index++;
             break;
         }
-        struct option_match match =
-            option_table_read(&table, options, (size_t)(argc - index), argv + index);
+        struct option_match match = option_table_read(&benchmark_option_table, options, &given,
+                                                      (size_t)(argc - index), argv + index);
         if (match.fault == OPTION_UNKNOWN || match.fault == OPTION_MISSING_VALUE)
             return refuse_option(name, match.row);
         if (match.fault != OPTION_OK) return refuse_number(match.row, bytes_text(match.value));
@@ -360,7 +452,8 @@ bool benchmark_options_read(struct benchmark_options *options, int argc, char **
     options->argv = argv + index;
     char why[256];
     if (!channel_tls_prepare(&options->tls, why, sizeof(why))) return refuse("%s%s", why, "");
-    return check(options);
+    if (options->shows_help || options->shows_version) return true;
+    return choose_verb(options, &given) && check(options);
 }
 
 void benchmark_options_fini(struct benchmark_options *options)

@@ -5,6 +5,7 @@
 #include "base/buffer.h"
 #include "base/units.h"
 #include "os/channel.h"
+#include "tools/common/option_table.h"
 
 #define NUMBER_LIST_MAX 8
 
@@ -29,7 +30,35 @@ struct vector_scenario_options {
     int64_t m, ef_construction;
 };
 
+enum benchmark_verb {
+    BENCHMARK_TESTS,   /* the tests of -t, on a server that runs */
+    BENCHMARK_COMMAND, /* the command after the options, likewise */
+    BENCHMARK_WAIT,    /* -I */
+    BENCHMARK_COMPARE, /* --compare without a scenario; the scenarios follow */
+    BENCHMARK_CPU,
+    BENCHMARK_LATENCY,
+    BENCHMARK_MEMORY,
+    BENCHMARK_GROWTH,
+    BENCHMARK_IDLE,
+    BENCHMARK_CLUSTER,
+    BENCHMARK_TYPES,
+    BENCHMARK_ELEMENTS,
+    BENCHMARK_CACHE,
+    BENCHMARK_SNAPSHOT,
+    BENCHMARK_SEARCH,
+    BENCHMARK_SEARCH_SHARDS,
+    BENCHMARK_VECTORS,
+    BENCHMARK_FAIRNESS,
+    BENCHMARK_REPLICA,
+    BENCHMARK_SCRIPTS,
+    BENCHMARK_THREADS,
+    BENCHMARK_PROXY,
+    BENCHMARK_SWEEP,
+    BENCHMARK_VERB_COUNT
+};
+
 struct benchmark_options {
+    enum benchmark_verb verb;
     struct channel_tls tls;
     /* Where to. */
     char *host; /* owned, as are the texts that are not const */
@@ -84,6 +113,8 @@ struct benchmark_options {
     size_t argc;
     char **argv; /* borrowed: the command to run */
 };
+
+extern const struct tool_option_table benchmark_option_table;
 
 /* False when the arguments are wrong: the reason was printed to standard error. */
 bool benchmark_options_read(struct benchmark_options *options, int argc, char **argv);

@@ -232,9 +232,8 @@ static bool run_trial(struct proxy_trial *trial)
 bool benchmark_proxy(struct comparison *comparison)
 {
     const struct benchmark_options *options = comparison->options;
-    if (options->sizes.count > 1 || options->clients.count > 1 || options->tests != NULL ||
-        options->tls.is_wanted) {
-        fprintf(stderr, "This scenario takes one number each for -c and -d, and no -t or --tls\n");
+    if (options->sizes.count > 1 || options->clients.count > 1 || options->tls.is_wanted) {
+        fprintf(stderr, "This scenario takes one number each for -c and -d, and no --tls\n");
         return false;
     }
     if (options->rounds == 0) comparison->rounds = ROUNDS_DEFAULT;

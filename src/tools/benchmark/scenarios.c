@@ -1,6 +1,7 @@
 /* What each scenario measures. Options on the command line narrow it. */
 #include "tools/benchmark/scenarios.h"
 
+#include "base/ensure.h"
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/process.h"
@@ -66,10 +67,6 @@ static bool run_latency(struct comparison *comparison)
                                       .rates = LIST(1000, 10000, 30000) };
     if (options->request_count > OPEN_ROUND_MAX) {
         fprintf(stderr, "A round of this scenario has %d requests at most\n", OPEN_ROUND_MAX);
-        return false;
-    }
-    if (options->pipelines.count > 0) {
-        fprintf(stderr, "This scenario sends each request when it is due: it has no pipelines\n");
         return false;
     }
     if (options->rate > 0) lists.rates = LIST(options->rate);
@@ -335,54 +332,37 @@ static bool run_idle(struct comparison *comparison)
 
 /* --- All of them --- */
 
-struct scenario {
-    const char *name;
-    bool (*run)(struct comparison *comparison);
+static bool (*const scenarios[BENCHMARK_VERB_COUNT])(struct comparison *comparison) = {
+    [BENCHMARK_COMPARE] = run_plain,
+    [BENCHMARK_CPU] = run_cpu,
+    [BENCHMARK_LATENCY] = run_latency,
+    [BENCHMARK_MEMORY] = run_memory,
+    [BENCHMARK_GROWTH] = run_growth,
+    [BENCHMARK_IDLE] = run_idle,
+    [BENCHMARK_CLUSTER] = run_cluster,
+    [BENCHMARK_TYPES] = benchmark_types,
+    [BENCHMARK_ELEMENTS] = benchmark_elements,
+    [BENCHMARK_CACHE] = benchmark_cache,
+    [BENCHMARK_SNAPSHOT] = benchmark_snapshot,
+    [BENCHMARK_SEARCH] = benchmark_search,
+    [BENCHMARK_SEARCH_SHARDS] = benchmark_search_shards,
+    [BENCHMARK_VECTORS] = benchmark_vectors,
+    [BENCHMARK_FAIRNESS] = benchmark_fairness,
+    [BENCHMARK_REPLICA] = benchmark_replica,
+    [BENCHMARK_SCRIPTS] = benchmark_scripts,
+    [BENCHMARK_THREADS] = benchmark_threads,
+    [BENCHMARK_PROXY] = benchmark_proxy,
+    [BENCHMARK_SWEEP] = benchmark_sweep,
 };
-
-static const struct scenario scenarios[] = {
-    { "", run_plain },
-    { "cpu", run_cpu },
-    { "latency", run_latency },
-    { "memory", run_memory },
-    { "growth", run_growth },
-    { "idle", run_idle },
-    { "cluster", run_cluster },
-    { "types", benchmark_types },
-    { "elements", benchmark_elements },
-    { "cache", benchmark_cache },
-    { "snapshot", benchmark_snapshot },
-    { "search", benchmark_search },
-    { "search-shards", benchmark_search_shards },
-    { "vectors", benchmark_vectors },
-    { "fairness", benchmark_fairness },
-    { "replica", benchmark_replica },
-    { "scripts", benchmark_scripts },
-    { "threads", benchmark_threads },
-    { "proxy", benchmark_proxy },
-    { "sweep", benchmark_sweep },
-};
-
-static const struct scenario *scenario_find(const char *name)
-{
-    for (size_t i = 0; i < COUNT_OF(scenarios); i++)
-        if (strcmp(scenarios[i].name, name) == 0) return &scenarios[i];
-    fprintf(stderr, "Unknown scenario \"%s\"; available:", name);
-    for (size_t i = 1; i < COUNT_OF(scenarios); i++) fprintf(stderr, " %s", scenarios[i].name);
-    fprintf(stderr, "\n");
-    return NULL;
-}
 
 int benchmark_scenario(const struct benchmark_options *options)
 {
-    const struct scenario *scenario =
-        scenario_find(options->scenario != NULL ? options->scenario : "");
-    if (scenario == NULL) return 1;
+    ensure(scenarios[options->verb] != NULL);
     struct comparison comparison;
     if (!comparison_init(&comparison, options)) return 1;
     if (options->is_json) {
         json_open(&comparison.json, NULL, '{');
-        json_text(&comparison.json, "scenario", scenario->name);
+        json_text(&comparison.json, "scenario", options->scenario != NULL ? options->scenario : "");
         json_integer(&comparison.json, "server_core", comparison.server_core);
         json_integer(&comparison.json, "client_core", comparison.client_core);
         json_open(&comparison.json, "rows", '[');
@@ -390,7 +370,7 @@ int benchmark_scenario(const struct benchmark_options *options)
         printf("Servers on core %d, clients on core %d; ratios are medians over the rounds\n\n",
                comparison.server_core, comparison.client_core);
     }
-    bool is_good = scenario->run(&comparison);
+    bool is_good = scenarios[options->verb](&comparison);
     comparison_stop(&comparison);
     if (options->is_json && is_good) {
         json_close(&comparison.json, ']');

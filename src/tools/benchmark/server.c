@@ -5,6 +5,7 @@
 #include "base/number.h"
 #include "os/clock.h"
 #include "os/disk.h"
+#include "os/environment.h"
 #include "os/probe.h"
 #include "os/process.h"
 #include "resp/request.h"
@@ -61,6 +62,8 @@ static long launch(struct measured_server *server, struct request *extra, const 
     for (uint32_t i = 0; i < extra->argc && argc < ARGS_MAX - 1; i++)
         argv[argc++] = bytes_copy_text(extra->argv[i]);
     argv[argc] = NULL;
+    /* The measured server must not take the password of the container that it runs in. */
+    environment_clear();
     long pid = probe_start(&(struct probe_program){ .argv = argv,
                                                     .directory = server->directory,
                                                     .output_path = log_path,

@@ -3,8 +3,9 @@
 #include "tools/check/indexes.h"
 
 #include "base/data_ping.h"
-#include "base/index_time.h"
 #include "base/number.h"
+#include "base/text.h"
+#include "index_format/time.h"
 #include "keyspace/keyspace.h"
 #include "persist/aof/foreign.h"
 #include "search/foreign.h"
@@ -130,7 +131,7 @@ static void append_word(struct buffer *line, struct bytes word)
     for (size_t i = 0; i < word.size; i++)
         is_plain &= word.data[i] > ' ' && word.data[i] <= '~' && !strchr("\"'\\", word.data[i]);
     buffer_append_byte(line, ' ');
-    (is_plain ? buffer_append : buffer_append_quoted)(line, word);
+    (is_plain ? buffer_append : text_append_quoted)(line, word);
 }
 
 static void print_index(const struct catalog_entry *entry)
@@ -155,7 +156,7 @@ void check_indexes_print(const struct check_indexes *indexes)
     struct bytes list = buffer_bytes(&indexes->dropped), name, why;
     while (index_records_next(&list, &name) && index_records_next(&list, &why)) {
         struct buffer line = { 0 };
-        buffer_append_quoted(&line, name);
+        text_append_quoted(&line, name);
         printf("[info] eir-server drops the search index %.*s: %.*s\n", (int)line.size, line.data,
                (int)why.size, why.data);
         buffer_fini(&line);

@@ -15,7 +15,7 @@ struct check_indexes {
 };
 
 void check_indexes_fini(struct check_indexes *indexes);
-/* Takes a record (base/index_record.h) of a snapshot. */
+/* Takes a record (index_format/record.h) of a snapshot. */
 void check_indexes_add_record(struct check_indexes *indexes, struct bytes text);
 /* Takes any command of an AOF. False: it is of a search module, and the server skips it. */
 bool check_indexes_add_command(struct check_indexes *indexes, uint32_t db, const struct bytes *argv,

@@ -9,6 +9,7 @@
 #include "tools/check/metadata.h"
 #include "tools/check/rdb.h"
 #include "tools/check/repair.h"
+#include "tools/common/version.h"
 
 #include <stdio.h>
 
@@ -55,39 +56,69 @@ static bool format_parse(const char *word, enum check_format *format)
     return false;
 }
 
+enum { OPTION_FORMAT = OPTION_CUSTOM, OPTION_KIND, OPTION_ACTION, OPTION_TIME };
+
+/* What eir-check does depends on the file. */
+enum check_verb { VERB_SNAPSHOT, VERB_INPUT, VERB_AOF, VERB_METADATA };
+
+static const char *const verb_names[] = {
+    [VERB_SNAPSHOT] = "the check of a snapshot",
+    [VERB_INPUT] = "the check of standard input",
+    [VERB_AOF] = "the check of an AOF",
+    [VERB_METADATA] = "the check of metadata",
+};
+
+struct check_row {
+    struct tool_option option;
+    int choice; /* the kind of file or the action that the option selects */
+};
+
+#define FIELD(name) offsetof(struct check_options, name)
+#define FOR(verb)   OPTION_VERB(VERB_##verb)
+#define SNAPSHOTS   (FOR(SNAPSHOT) | FOR(INPUT))
+
+static const struct check_row rows[] = {
+    { { "--stats", OPTION_FLAG, FIELD(has_stats), .verbs = SNAPSHOTS } },
+    { { "--format", OPTION_FORMAT, 0, "FORMAT", .verbs = SNAPSHOTS } },
+    { { "--output", OPTION_TEXT, FIELD(output), "FILE", .verbs = SNAPSHOTS } },
+    { { "--json", OPTION_FLAG, FIELD(is_json), .verbs = ALL_VERBS } },
+    { { "--yes", OPTION_FLAG, FIELD(is_confirmed), .verbs = ALL_VERBS } },
+    { { "--rdb", OPTION_KIND, .verbs = SNAPSHOTS }, FILE_RDB },
+    { { "--aof", OPTION_KIND, .verbs = FOR(AOF) }, FILE_AOF },
+    { { "--fix", OPTION_ACTION, .verbs = FOR(SNAPSHOT) | FOR(AOF) }, CHECK_FIX },
+    { { "--accept-edits", OPTION_ACTION, .verbs = FOR(AOF) }, CHECK_ACCEPT_EDITS },
+    { { "--truncate-to-timestamp", OPTION_TIME, 0, "SECONDS", .verbs = FOR(AOF) }, CHECK_TRUNCATE },
+};
+
+static const struct tool_option_table table = { OPTION_ROWS(rows) };
+
+static bool apply(struct check_options *options, enum file_kind *kind, const struct check_row *row,
+                  const char *value)
+{
+    options->has_format |= row->option.kind == OPTION_FORMAT;
+    if (row->option.kind == OPTION_FORMAT) return format_parse(value, &options->format);
+    if (row->option.kind == OPTION_KIND) *kind = (enum file_kind)row->choice;
+    if (row->option.kind != OPTION_ACTION && row->option.kind != OPTION_TIME) return true;
+    if (options->action != CHECK_EXAMINE) return false;
+    options->action = (enum check_action)row->choice;
+    if (row->option.kind == OPTION_ACTION || number_parse(bytes_text(value), &options->until_s))
+        return true;
+    printf("Invalid timestamp, aborting...\n");
+    return false;
+}
+
 static bool options_parse(struct check_options *options, enum file_kind *kind, int count,
-                          char *const *words)
+                          char **words)
 {
     for (int i = 1; i < count; i++) {
-        const char *word = words[i];
-        bool has_next = i + 1 < count;
-        bool may_act = options->action == CHECK_EXAMINE;
-        if (strcmp(word, "--stats") == 0) {
-            options->has_stats = true;
-        } else if (strcmp(word, "--json") == 0) {
-            options->is_json = true;
-        } else if (strcmp(word, "--format") == 0 && has_next) {
-            if (!format_parse(words[++i], &options->format)) return false;
-        } else if (strcmp(word, "--output") == 0 && has_next) {
-            options->output = words[++i];
-        } else if (strcmp(word, "--yes") == 0) {
-            options->is_confirmed = true;
-        } else if (strcmp(word, "--rdb") == 0 || strcmp(word, "--aof") == 0) {
-            *kind = word[2] == 'r' ? FILE_RDB : FILE_AOF;
-        } else if (strcmp(word, "--fix") == 0 && may_act) {
-            options->action = CHECK_FIX;
-        } else if (strcmp(word, "--accept-edits") == 0 && may_act) {
-            options->action = CHECK_ACCEPT_EDITS;
-        } else if (strcmp(word, "--truncate-to-timestamp") == 0 && has_next && may_act) {
-            options->action = CHECK_TRUNCATE;
-            if (number_parse(bytes_text(words[++i]), &options->until_s)) continue;
-            printf("Invalid timestamp, aborting...\n");
-            return false;
-        } else if (options->file == NULL && (word[0] != '-' || strcmp(word, "-") == 0)) {
-            options->file = word;
-        } else {
-            return false;
+        if (options->file == NULL && (words[i][0] != '-' || strcmp(words[i], "-") == 0)) {
+            options->file = words[i];
+            continue;
         }
+        struct option_match match =
+            option_table_read(&table, options, &options->given, (size_t)(count - i), words + i);
+        if (match.fault != OPTION_OK || !apply(options, kind, match.row, match.value)) return false;
+        i += match.word_count - 1;
     }
     return options->file != NULL && !(options->is_json && options->action != CHECK_EXAMINE);
 }
@@ -113,16 +144,40 @@ static bool is_of_backup(struct disk *disk, const char *path)
     return format == OTHER_FORMAT_TAR || format == OTHER_FORMAT_BACKUP_MANIFEST;
 }
 
+static enum check_verb verb_of(struct disk *disk, const struct check_options *options,
+                               enum file_kind kind)
+{
+    if (options->action == CHECK_TRUNCATE || options->action == CHECK_ACCEPT_EDITS) return VERB_AOF;
+    if (kind == FILE_ANY && check_is_metadata(options->file)) return VERB_METADATA;
+    if (kind == FILE_AOF || (kind == FILE_ANY && check_is_aof(disk, options->file)))
+        return VERB_AOF;
+    bool is_input = strcmp(options->file, "-") == 0 || pipe_file_is_input(options->file);
+    return is_input ? VERB_INPUT : VERB_SNAPSHOT;
+}
+
+static bool takes_options(const struct check_options *options, enum check_verb verb)
+{
+    const char *refused = given_options_find_refused(&options->given, verb);
+    if (refused != NULL)
+        fprintf(stderr, OPTION_REFUSED "\n", refused, verb_names[verb]);
+    else if ((options->output != NULL || options->has_format) &&
+             (!options->has_stats || options->is_json))
+        fprintf(stderr, "%s needs --stats, without --json\n",
+                options->output != NULL ? "--output" : "--format");
+    else
+        return true;
+    return false;
+}
+
 static bool run(struct disk *disk, const struct check_options *options, enum file_kind kind)
 {
-    if (options->action == CHECK_TRUNCATE || options->action == CHECK_ACCEPT_EDITS) kind = FILE_AOF;
-    if (kind == FILE_ANY && check_is_metadata(options->file)) return check_metadata(disk, options);
-    if (kind == FILE_ANY && !options->has_stats && check_is_aof(disk, options->file))
-        kind = FILE_AOF;
-    if (is_of_backup(disk, options->file)) kind = FILE_RDB;
+    enum check_verb verb = verb_of(disk, options, kind);
+    if (!takes_options(options, verb)) return false;
+    if (verb == VERB_METADATA) return check_metadata(disk, options);
+    bool is_aof = verb == VERB_AOF && !is_of_backup(disk, options->file);
     struct file *lock = NULL;
     if (options->action != CHECK_EXAMINE && !repair_lock(disk, options->file, &lock)) return false;
-    bool is_good = kind == FILE_AOF ? check_aof(disk, options) : check_rdb(disk, options);
+    bool is_good = is_aof ? check_aof(disk, options) : check_rdb(disk, options);
     file_close(lock);
     return is_good;
 }
@@ -134,7 +189,7 @@ int main(int count, char **words)
     if (count == 2 && (strcmp(words[1], "-h") == 0 || strcmp(words[1], "--help") == 0))
         return print_usage(stdout, 0);
     if (count == 2 && (strcmp(words[1], "-v") == 0 || strcmp(words[1], "--version") == 0)) {
-        printf("eir-check %s\n", EIR_VERSION);
+        version_print("eir-check");
         return 0;
     }
     if (!options_parse(&options, &kind, count, words)) return print_usage(stderr, 1);

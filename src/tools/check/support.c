@@ -108,13 +108,19 @@ static void describe_obstacle(const struct check_support *support, char text[SNA
             "Keep it, and load it with the program that wrote it");
     else if (support->later_version == 0)
         unsupported_keys_summarize(&support->keys.tally, text, SNAPSHOT_REASON_SIZE);
+    else if (support->has_unknown_type)
+        (void)snprintf(text, SNAPSHOT_REASON_SIZE,
+                       "RDB version %d is not supported, and the file has a type that Eir does not "
+                       "know. No option helps: remove at the source what only that version can "
+                       "store",
+                       support->later_version);
     else
-        (void)snprintf(
-            text, SNAPSHOT_REASON_SIZE, "RDB version %d is not supported%s", support->later_version,
-            support->has_unknown_type ? ", and the file has a type that Eir does not know. Upgrade "
-                                        "Eir, or remove at the source what only that version can "
-                                        "store"
-                                      : " without 'rdb-version-check relaxed'");
+        (void)snprintf(text, SNAPSHOT_REASON_SIZE,
+                       "RDB version %d is not supported without 'rdb-version-check relaxed'%s",
+                       support->later_version,
+                       support->keys.tally.count > 0
+                           ? ", and some keys also need 'skip-unsupported-keys yes'"
+                           : "");
 }
 
 struct loss {

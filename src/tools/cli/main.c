@@ -5,64 +5,22 @@
 #include "tools/cli/pipe.h"
 #include "tools/cli/run.h"
 #include "tools/cli/session.h"
+#include "tools/client/command_words.h"
 #include "tools/client/link.h"
 #include "tools/cluster/subcommands.h"
+#include "tools/common/version.h"
 #include "tools/local/entrypoint.h"
+#include "tools/local/ready.h"
 #include "tools/local/run.h"
 #include <stdio.h>
 
-static bool read_all(struct buffer *into)
-{
-    enum err err;
-    do {
-        err = terminal_read(into);
-    } while (!err);
-    if (err != ERR_CLOSED) fprintf(stderr, "Error reading standard input: %s\n", err_text(err));
-    return err == ERR_CLOSED;
-}
-
-struct command {
-    struct bytes *argv;   /* owned */
-    struct buffer *words; /* owned: what an argument holds that is not the command line's text */
-    size_t argc;
-};
-
-static void command_fini(struct command *command)
-{
-    for (size_t i = 0; i < command->argc; ++i) buffer_fini(&command->words[i]);
-    memory_free(command->words);
-    memory_free(command->argv);
-}
-
-/* The words of the command line, with -x, -X and --quoted-input applied. */
-static bool command_build(struct command *command, const struct cli_options *options)
-{
-    size_t room = options->argc + 1;
-    *command = (struct command){ .argv = memory_alloc_zero(room * sizeof(struct bytes)),
-                                 .words = memory_alloc_zero(room * sizeof(struct buffer)) };
-    bool is_right = true;
-    for (size_t i = 0; i < options->argc && is_right; ++i) {
-        struct buffer *word = &command->words[command->argc++];
-        const char *text = options->argv[i];
-        if (options->tag != NULL && strcmp(text, options->tag) == 0)
-            is_right = read_all(word);
-        else if (!options->has_quoted_input)
-            buffer_append_text(word, text);
-        else if (!(is_right = cli_options_unquote(text, word)))
-            fprintf(cli_options_notes(options), "Invalid quoted string\n");
-    }
-    if (options->reads_last_argument && is_right)
-        is_right = read_all(&command->words[command->argc++]);
-    for (size_t i = 0; i < command->argc; ++i) command->argv[i] = buffer_bytes(&command->words[i]);
-    return is_right;
-}
-
 static int run_command(struct cli_link *link)
 {
-    struct command command;
-    bool is_good = command_build(&command, link->options) &&
-                   cli_run(link, link->options->repeat, command.argc, command.argv);
-    command_fini(&command);
+    const struct cli_options *options = link->options;
+    struct command_words command;
+    bool is_good = command_words_init(&command, options, options->argc, options->argv) &&
+                   cli_run(link, options->repeat, command.argc, command.argv);
+    command_words_fini(&command);
     return is_good ? 0 : 1;
 }
 
@@ -74,7 +32,7 @@ static int run(struct cli_link *link)
             return cluster_print_help(link->options->cluster.subcommand);
         cli_options_print_help();
         return 0;
-    case CLI_MODE_VERSION: printf("eir-cli %s\n", EIR_VERSION); return 0;
+    case CLI_MODE_VERSION: version_print("eir-cli"); return 0;
     case CLI_MODE_PIPE: return cli_pipe(link);
     case CLI_MODE_SCAN: return cli_scan(link);
     case CLI_MODE_BIGKEYS:
@@ -139,5 +97,6 @@ int main(int argc, char **argv)
     /* The words after it are a container's command, and no options of this program. */
     if (argc > 1 && strcmp(argv[1], "--entrypoint") == 0)
         return entrypoint_run(argv[0], argv + 2, run_cli);
+    if (argc == 2 && strcmp(argv[1], "--ready") == 0) return ready_run(argv[0], run_cli);
     return run_cli(argc, argv);
 }

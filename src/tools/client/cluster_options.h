@@ -4,6 +4,7 @@
 
 #include "base/spelling.h"
 #include "base/units.h"
+#include "tools/common/option_table.h"
 
 struct cluster_options {
     const char *subcommand; /* the word after --cluster; NULL: that option was not given */
@@ -46,6 +47,8 @@ struct cluster_options {
     bool is_unrecorded; /* omit CLUSTER BACKUP-DONE; the user sends it after storing the backup */
 };
 
+extern const struct tool_option_table cluster_option_table;
+
 void cluster_options_init(struct cluster_options *options);
 /* The subcommand local has options of its own, so all that follows it counts as its arguments. */
 bool cluster_options_is_local(const struct cluster_options *options);
@@ -53,7 +56,10 @@ bool cluster_options_is_local(const struct cluster_options *options);
 size_t cluster_options_take_words(struct cluster_options *options, size_t argc, char **argv);
 /* Parses the option argv[0] with its values, and returns how many arguments it consumed. Returns 0
  * for an unknown option or a missing value, and -1 for an invalid value. */
-int cluster_options_take(struct cluster_options *options, size_t argc, char **argv);
+int cluster_options_take(struct cluster_options *options, struct given_options *given, size_t argc,
+                         char **argv);
+/* Returns a message if one option would make the subcommand ignore another, or else NULL. */
+const char *cluster_options_find_conflict(const struct cluster_options *options);
 /* Adds all cluster options to `guess` as possible corrections of a mistyped option. After
  * --cluster, an option is also suggested if the user has left out its prefix "--cluster-". */
 void cluster_options_offer(const struct cluster_options *options, struct guess *guess);

@@ -5,12 +5,26 @@
 #include "base/number.h"
 #include "os/terminal.h"
 #include "resp/request.h"
+#include "tools/client/verbs.h"
 #include "tools/common/advice.h"
 #include "tools/common/option_table.h"
 #include "tools/common/uri.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+
+#define FOR       CLI_FOR
+#define WALKING   (FOR(SCAN) | FOR(BIGKEYS) | FOR(MEMKEYS) | FOR(HOTKEYS))
+#define LATENCIES (FOR(LATENCY) | FOR(LATENCY_HISTORY) | FOR(LATENCY_DIST))
+/* These verbs take the words after the options. */
+#define WITH_WORDS (FOR(COMMAND) | FOR(EVAL) | FOR(DEBUG))
+/* These verbs select the database of -n or of a URI. */
+#define SELECTING                                                                                  \
+    (WITH_WORDS | WALKING | LATENCIES | FOR(SESSION) | FOR(PIPE) | FOR(LRU_TEST) | FOR(CALL) |     \
+     FOR(IMPORT) | FOR(STAT))
+/* These verbs may delete the keys of all databases, so they refuse even database 0. The others let
+ * it pass, because many URIs end in "/0" without a thought of the other databases. */
+#define ERASING (FOR(RESTORE) | FOR(STANDBY_FOLLOW) | FOR(LOCAL))
 
 struct reading {
     struct cli_options *options;
@@ -67,6 +81,16 @@ static bool set_password(struct reading *at)
     return true;
 }
 
+static void select_database(struct cli_options *options, int database, bool is_of_uri)
+{
+    static const struct tool_option options_of_databases[2][2] = {
+        { { "-n", .verbs = ~ERASING }, { "-n", .verbs = SELECTING } },
+        { { "A database in -u", .verbs = ~ERASING }, { "A database in -u", .verbs = SELECTING } },
+    };
+    options->database = database;
+    given_options_add(&options->given, &options_of_databases[is_of_uri][database != 0]);
+}
+
 static bool set_uri(struct reading *at)
 {
     struct cli_options *options = at->options;
@@ -79,8 +103,13 @@ static bool set_uri(struct reading *at)
     uri_take(&uri.password, &options->password);
     uri_take(&uri.host, &options->host);
     if (uri.port >= 0) options->port = (uint16_t)uri.port;
-    if (uri.database >= 0) options->database = (int)uri.database;
+    int before = options->database;
+    if (uri.database >= 0) select_database(options, (int)uri.database, true);
     uri_fini(&uri);
+    /* A later -n changes a URI on purpose. An earlier one would be dropped unnoticed. */
+    if (fault == NULL && options->names_database && options->database != before)
+        return refuse(options, "-n names database %d, and -u database %d. To override the URI, put "
+                      "-n after it.", before, options->database);
     return fault == NULL || refuse(at->options, "%s", fault);
 }
 
@@ -99,7 +128,8 @@ static bool set_database(struct reading *at)
 {
     int64_t database;
     if (!read_integer(at, INT32_MIN, INT32_MAX, &database)) return false;
-    at->options->database = (int)database;
+    select_database(at->options, (int)database, false);
+    at->options->names_database = true;
     return true;
 }
 
@@ -292,105 +322,130 @@ struct option_row {
 
 /* clang-format off */
 #define FIELD(name) offsetof(struct cli_options, name)
-#define FLAG(name, field, help) { { name, OPTION_FLAG, FIELD(field), NULL, 0, 0, help } }
-#define TEXT(name, field, arg, help) { { name, OPTION_TEXT, FIELD(field), arg, 0, 0, help } }
-#define CALL(name, apply, arg, help) { { name, OPTION_CUSTOM, 0, arg, 0, 0, help }, apply }
-#define MODE(name, mode, help) { { name, OPTION_MODE, 0, NULL, 0, 0, help }, NULL, mode }
-#define FORMAT(name, format, help) { { name, OPTION_FORMAT, 0, NULL, 0, 0, help }, NULL, format }
+#define ROW(name, kind, at, arg, help, verbs) { name, kind, at, arg, 0, 0, help, verbs }
+#define FLAG(name, field, help, verbs) { ROW(name, OPTION_FLAG, FIELD(field), NULL, help, verbs) }
+#define TEXT(name, field, arg, help, verbs) \
+    { ROW(name, OPTION_TEXT, FIELD(field), arg, help, verbs) }
+#define CALL(name, apply, arg, help, verbs) { ROW(name, OPTION_CUSTOM, 0, arg, help, verbs), apply }
+#define MODE(name, mode, help, verbs) { ROW(name, OPTION_MODE, 0, NULL, help, verbs), NULL, mode }
+#define FORMAT(name, format, help, verbs) \
+    { ROW(name, OPTION_FORMAT, 0, NULL, help, verbs), NULL, format }
 
 static const struct option_row rows[] = {
-    CALL("-h", set_host, "<hostname>", "Server hostname (default: 127.0.0.1)."),
-    CALL("-p", set_port, "<port>", "Server port (default: 6379)."),
-    CALL("-t", set_timeout, "<seconds>", "Connection timeout; decimals allowed (default: none)."),
-    TEXT("-s", socket_path, "<path>", "Unix socket, instead of hostname and port."),
-    CALL("-a", set_password, "<password>", "Password. The variable VALKEYCLI_AUTH is safer."),
-    CALL("--user", set_user, "<name>", "ACL user name for AUTH (or VALKEYCLI_USER)."),
-    CALL("--pass", set_password, "<password>", "Alias of -a."),
-    FLAG("--askpass", asks_password, "Prompt for the password."),
+    CALL("-h", set_host, "<hostname>", "Server hostname (default: 127.0.0.1).", ~FOR(LOCAL)),
+    CALL("-p", set_port, "<port>", "Server port (default: 6379).", ALL_VERBS),
+    CALL("-t", set_timeout, "<seconds>", "Connection timeout; decimals allowed (default: none).",
+         ALL_VERBS),
+    TEXT("-s", socket_path, "<path>", "Unix socket, instead of hostname and port.", ~FOR(LOCAL)),
+    CALL("-a", set_password, "<password>", "Password. The variable VALKEYCLI_AUTH is safer.",
+         ALL_VERBS),
+    CALL("--user", set_user, "<name>", "ACL user name for AUTH (or VALKEYCLI_USER).", ALL_VERBS),
+    CALL("--pass", set_password, "<password>", "Alias of -a.", ALL_VERBS),
+    FLAG("--askpass", asks_password, "Prompt for the password.", ALL_VERBS),
     FLAG("--no-auth-warning", is_quiet_of_password,
-         "Do not warn about a password on the command line."),
-    CALL("-u", set_uri, "<uri>", "Server URI: valkey://user:password@host:port/database"),
-    CALL("-n", set_database, "<number>", "Database number."),
-    CALL("-2", set_protocol, NULL, "Use RESP2."),
-    CALL("-3", set_protocol, NULL, "Use RESP3."),
-    CALL("-4", set_family, NULL, "Prefer IPv4."),
-    CALL("-6", set_family, NULL, "Prefer IPv6."),
-    FLAG("-c", follows_redirects, "Cluster mode: follow MOVED and ASK redirects."),
-    FLAG("-e", fails_on_error, "Exit with an error code when the command fails."),
-    CALL("-r", set_repeat, "<count>", "Run the command <count> times (-1: forever)."),
-    CALL("-i", set_interval, "<seconds>", "Pause between repetitions; decimals allowed."),
-    FLAG("-x", reads_last_argument, "Read the last argument from standard input."),
-    TEXT("-X", tag, "<tag>", "Read the argument <tag> from standard input."),
-    TEXT("-d", item_delimiter, "<text>", "Delimiter between items of a raw reply (default: \\n)."),
-    TEXT("-D", reply_delimiter, "<text>", "Delimiter after a raw reply (default: \\n)."),
-    FORMAT("--raw", CLI_FORMAT_RAW, "Print raw replies (default if the output is not a terminal)."),
-    FORMAT("--no-raw", CLI_FORMAT_TERMINAL, "Format replies even if the output is not a terminal."),
-    FORMAT("--csv", CLI_FORMAT_CSV, "Print replies as CSV."),
-    FORMAT("--json", CLI_FORMAT_JSON, "Print replies as JSON (RESP3 unless -2 is given)."),
+         "Do not warn about a password on the command line.", ALL_VERBS),
+    CALL("-u", set_uri, "<uri>", "Server URI: valkey://user:password@host:port/database",
+         ~FOR(LOCAL)),
+    CALL("-n", set_database, "<number>", "Database number.", ~ERASING),
+    CALL("-2", set_protocol, NULL, "Use RESP2.", ALL_VERBS),
+    CALL("-3", set_protocol, NULL, "Use RESP3.", ALL_VERBS),
+    CALL("-4", set_family, NULL, "Prefer IPv4.", ALL_VERBS),
+    CALL("-6", set_family, NULL, "Prefer IPv6.", ALL_VERBS),
+    FLAG("-c", follows_redirects, "Cluster mode: follow MOVED and ASK redirects.", ~WALKING),
+    FLAG("-e", fails_on_error, "Exit with an error code when the command fails.", ALL_VERBS),
+    CALL("-r", set_repeat, "<count>", "Run the command <count> times (-1: forever).",
+         FOR(COMMAND) | FOR(EVAL)),
+    CALL("-i", set_interval, "<seconds>", "Pause between repetitions; decimals allowed.",
+         FOR(COMMAND) | FOR(SESSION) | FOR(EVAL) | WALKING | FOR(STAT) | LATENCIES),
+    FLAG("-x", reads_last_argument, "Read the last argument from standard input.",
+         FOR(COMMAND) | FOR(CALL)),
+    TEXT("-X", tag, "<tag>", "Read the argument <tag> from standard input.",
+         FOR(COMMAND) | FOR(CALL)),
+    TEXT("-d", item_delimiter, "<text>", "Delimiter between items of a raw reply (default: \\n).",
+         ALL_VERBS),
+    TEXT("-D", reply_delimiter, "<text>", "Delimiter after a raw reply (default: \\n).", ALL_VERBS),
+    FORMAT("--raw", CLI_FORMAT_RAW, "Print raw replies (default if the output is not a terminal).",
+         ALL_VERBS),
+    FORMAT("--no-raw", CLI_FORMAT_TERMINAL, "Format replies even if the output is not a terminal.",
+         ALL_VERBS),
+    FORMAT("--csv", CLI_FORMAT_CSV, "Print replies as CSV.", ALL_VERBS),
+    FORMAT("--json", CLI_FORMAT_JSON, "Print replies as JSON (RESP3 unless -2 is given).",
+         ALL_VERBS),
     FORMAT("--quoted-json", CLI_FORMAT_QUOTED_JSON,
-           "Like --json, with non-ASCII characters escaped."),
-    FLAG("--quoted-input", has_quoted_input, "Parse the arguments as quoted strings."),
-    CALL("--show-pushes", set_pushes, "<yn>", "Print RESP3 pushes (default: on a terminal)."),
-    MODE("--pipe", CLI_MODE_PIPE, "Send RESP requests from standard input and count the replies."),
+           "Like --json, with non-ASCII characters escaped.", ALL_VERBS),
+    FLAG("--quoted-input", has_quoted_input, "Parse the arguments as quoted strings.",
+         FOR(COMMAND)),
+    CALL("--show-pushes", set_pushes, "<yn>", "Print RESP3 pushes (default: on a terminal).",
+         ALL_VERBS),
+    MODE("--pipe", CLI_MODE_PIPE, "Send RESP requests from standard input and count the replies.",
+         FOR(PIPE)),
     CALL("--pipe-timeout", set_pipe_timeout, "<seconds>",
-         "Abort --pipe if no reply arrives for this long (default: 30)."),
-    MODE("--scan", CLI_MODE_SCAN, "List keys with SCAN."),
-    MODE("--bigkeys", CLI_MODE_BIGKEYS, "Find the keys with the most elements, per type."),
-    MODE("--memkeys", CLI_MODE_MEMKEYS, "Find the keys that use the most memory."),
+         "Abort --pipe if no reply arrives for this long (default: 30).", FOR(PIPE)),
+    MODE("--scan", CLI_MODE_SCAN, "List keys with SCAN.", FOR(SCAN)),
+    MODE("--bigkeys", CLI_MODE_BIGKEYS, "Find the keys with the most elements, per type.",
+         FOR(BIGKEYS)),
+    MODE("--memkeys", CLI_MODE_MEMKEYS, "Find the keys that use the most memory.", FOR(MEMKEYS)),
     CALL("--memkeys-samples", set_samples, "<count>",
-         "Like --memkeys, sampling <count> elements per key (0: all)."),
+         "Like --memkeys, sampling <count> elements per key (0: all).", FOR(MEMKEYS)),
     MODE("--hotkeys", CLI_MODE_HOTKEYS,
-         "Find the most accessed keys; needs an LFU maxmemory-policy."),
+         "Find the most accessed keys; needs an LFU maxmemory-policy.", FOR(HOTKEYS)),
     CALL("--hotkeys-count", set_hotkeys_count, "<count>",
-         "Like --hotkeys, listing <count> keys (default: 16)."),
+         "Like --hotkeys, listing <count> keys (default: 16).", FOR(HOTKEYS)),
     CALL("--pattern", set_pattern, "<glob>",
-         "Key pattern for --scan, --bigkeys, --memkeys, --hotkeys."),
+         "Key pattern for --scan, --bigkeys, --memkeys, --hotkeys.", WALKING),
     CALL("--quoted-pattern", set_quoted_pattern, "<glob>",
-         "Like --pattern, given as a quoted string."),
-    CALL("--count", set_count, "<count>", "COUNT of each SCAN (default: 10)."),
-    MODE("--stat", CLI_MODE_STAT, "Print server statistics every second (or every -i)."),
-    MODE("--latency", CLI_MODE_LATENCY, "Measure PING latency; on a terminal, until Ctrl-C."),
+         "Like --pattern, given as a quoted string.", WALKING),
+    CALL("--count", set_count, "<count>", "COUNT of each SCAN (default: 10).", WALKING),
+    MODE("--stat", CLI_MODE_STAT, "Print server statistics every second (or every -i).", FOR(STAT)),
+    MODE("--latency", CLI_MODE_LATENCY, "Measure PING latency; on a terminal, until Ctrl-C.",
+         LATENCIES),
     MODE("--latency-history", CLI_MODE_LATENCY_HISTORY,
-         "Like --latency, restarting every 15 seconds (or every -i)."),
+         "Like --latency, restarting every 15 seconds (or every -i).", FOR(LATENCY_HISTORY)),
     MODE("--latency-dist", CLI_MODE_LATENCY_DIST,
-         "Show the latency distribution; needs 256 colours."),
+         "Show the latency distribution; needs 256 colours.", FOR(LATENCY_DIST)),
     CALL("--intrinsic-latency", set_intrinsic_latency, "<seconds>",
-         "Measure this machine's scheduling latency; needs no server."),
+         "Measure this machine's scheduling latency; needs no server.", FOR(INTRINSIC_LATENCY)),
     CALL("--lru-test", set_lru_test, "<keys>",
-         "Simulate a cache workload: 80% of requests for 20% of the keys."),
+         "Simulate a cache workload: 80% of requests for 20% of the keys.", FOR(LRU_TEST)),
     CALL("--rdb", set_rdb, "<file>",
-         "Save a snapshot of the server to a file (-: standard output)."),
-    CALL("--functions-rdb", set_rdb, "<file>", "Like --rdb, with functions but no keys."),
-    MODE("--replica", CLI_MODE_REPLICA, "Act as a replica and print the commands received."),
+         "Save a snapshot of the server to a file (-: standard output).", FOR(RDB)),
+    CALL("--functions-rdb", set_rdb, "<file>", "Like --rdb, with functions but no keys.",
+         FOR(FUNCTIONS_RDB)),
+    MODE("--replica", CLI_MODE_REPLICA, "Act as a replica and print the commands received.",
+         FOR(REPLICA)),
     CALL("--eval", set_script, "<file>",
-         "Run a Lua script; pass keys, then a comma, then arguments."),
+         "Run a Lua script; pass keys, then a comma, then arguments.", FOR(EVAL) | FOR(DEBUG)),
     CALL("--ldb", set_debugger, NULL,
-         "Debug the --eval script. Needs a Valkey server: Eir has no debugger."),
+         "Debug the --eval script. Needs a Valkey server: Eir has no debugger.", FOR(DEBUG)),
     CALL("--ldb-sync-mode", set_debugger, NULL,
-         "Like --ldb, but blocks the server and keeps the script's writes."),
-    FLAG("--tls", tls.is_wanted, "Connect with TLS."),
-    TEXT("--sni", tls.name, "<host>", "Server name for TLS (SNI)."),
+         "Like --ldb, but blocks the server and keeps the script's writes.", FOR(DEBUG)),
+    FLAG("--tls", tls.is_wanted, "Connect with TLS.", ALL_VERBS),
+    TEXT("--sni", tls.name, "<host>", "Server name for TLS (SNI).", ALL_VERBS),
     TEXT("--cacert", tls.options.ca_file, "<file>",
-         "CA certificates to trust (default: the system's)."),
+         "CA certificates to trust (default: the system's).", ALL_VERBS),
     TEXT("--cacertdir", tls.options.ca_directory, "<dir>",
-         "Directory of CA certificates to trust."),
-    FLAG("--insecure", tls.options.trusts_all, "Do not verify the server's certificate."),
-    TEXT("--cert", tls.options.client.certificate_file, "<file>", "Client certificate."),
-    TEXT("--key", tls.options.client.key_file, "<file>", "Private key of the client certificate."),
-    TEXT("--tls-ciphers", tls.options.ciphers, "<list>", "Ciphers for TLS 1.2 and earlier."),
-    TEXT("--tls-ciphersuites", tls.options.ciphersuites, "<list>", "Cipher suites for TLS 1.3."),
-    FLAG("--mptcp", is_multipath, "Connect with Multipath TCP."),
-    CALL("--verbose", ignore, NULL, "Accepted for compatibility; has no effect."),
+         "Directory of CA certificates to trust.", ALL_VERBS),
+    FLAG("--insecure", tls.options.trusts_all, "Do not verify the server's certificate.",
+         ALL_VERBS),
+    TEXT("--cert", tls.options.client.certificate_file, "<file>", "Client certificate.", ALL_VERBS),
+    TEXT("--key", tls.options.client.key_file, "<file>", "Private key of the client certificate.",
+         ALL_VERBS),
+    TEXT("--tls-ciphers", tls.options.ciphers, "<list>", "Ciphers for TLS 1.2 and earlier.",
+         ALL_VERBS),
+    TEXT("--tls-ciphersuites", tls.options.ciphersuites, "<list>", "Cipher suites for TLS 1.3.",
+         ALL_VERBS),
+    FLAG("--mptcp", is_multipath, "Connect with Multipath TCP.", ALL_VERBS),
+    CALL("--verbose", ignore, NULL, "Accepted for compatibility; has no effect.", ALL_VERBS),
     CALL("--cluster", set_cluster, "<command>",
-         "Manage a cluster; '--cluster help' lists the subcommands."),
-    MODE("--help", CLI_MODE_HELP, "Print this help."),
-    MODE("--version", CLI_MODE_VERSION, "Print the version."),
-    MODE("-v", CLI_MODE_VERSION, NULL),
-    CALL("--test_hint", set_hint, "<line>", NULL),
+         "Manage a cluster; '--cluster help' lists the subcommands.", ALL_VERBS),
+    MODE("--help", CLI_MODE_HELP, "Print this help.", ALL_VERBS),
+    MODE("--version", CLI_MODE_VERSION, "Print the version.", ALL_VERBS),
+    MODE("-v", CLI_MODE_VERSION, NULL, ALL_VERBS),
+    CALL("--test_hint", set_hint, "<line>", NULL, FOR(HINT)),
 };
 /* clang-format on */
 
-static const struct tool_option_table table = { OPTION_ROWS(rows) };
+const struct tool_option_table cli_option_table = { OPTION_ROWS(rows) };
 
 static bool apply_row(const struct option_row *row, struct reading *at)
 {
@@ -407,7 +462,7 @@ static bool refuse_option(struct cli_options *options, const char *word)
             guess_offer(&guess, rows[i].option.name, NULL);
     cluster_options_offer(&options->cluster, &guess);
     /* -d and -D are spelt alike. */
-    const struct tool_option *exact = option_table_find(&table, guess.typed);
+    const struct tool_option *exact = option_table_find(&cli_option_table, guess.typed);
     if (exact != NULL) guess.name = exact->name;
     refuse(options, "Unrecognized option or bad number of args for: '%s'", word);
     advice_print(&guess, word);
@@ -436,6 +491,7 @@ void cli_options_print_help(void)
            "  eir-cli --scan --pattern 'user:*'\n"
            "  eir-cli --eval script.lua key1 key2 , argument1\n"
            "  eir-cli --cluster local up\n"
+           "  eir-cli --ready    (in a container: exits with 0 if its server is ready)\n"
            "\nWithout a command, eir-cli starts an interactive prompt; type 'help' there.\n");
 }
 
@@ -462,19 +518,68 @@ static bool read_environment(struct cli_options *options)
     return true;
 }
 
+static enum cli_verb verb_of(const struct cli_options *options)
+{
+    const struct cluster_options *cluster = &options->cluster;
+    switch (options->mode) {
+    case CLI_MODE_HELP:
+    case CLI_MODE_VERSION: break;
+    case CLI_MODE_CLUSTER:
+        return cli_verb_of_subcommand(cluster->subcommand,
+                                      cluster->word_count > 0 ? cluster->words[0] : NULL);
+    case CLI_MODE_LATENCY_DIST: return CLI_VERB_LATENCY_DIST;
+    case CLI_MODE_LATENCY_HISTORY: return CLI_VERB_LATENCY_HISTORY;
+    case CLI_MODE_LATENCY: return CLI_VERB_LATENCY;
+    case CLI_MODE_REPLICA: return CLI_VERB_REPLICA;
+    case CLI_MODE_RDB: return CLI_VERB_RDB;
+    case CLI_MODE_FUNCTIONS_RDB: return CLI_VERB_FUNCTIONS_RDB;
+    case CLI_MODE_PIPE: return CLI_VERB_PIPE;
+    case CLI_MODE_BIGKEYS: return CLI_VERB_BIGKEYS;
+    case CLI_MODE_MEMKEYS: return CLI_VERB_MEMKEYS;
+    case CLI_MODE_HOTKEYS: return CLI_VERB_HOTKEYS;
+    case CLI_MODE_STAT: return CLI_VERB_STAT;
+    case CLI_MODE_SCAN: return CLI_VERB_SCAN;
+    case CLI_MODE_LRU_TEST: return CLI_VERB_LRU_TEST;
+    case CLI_MODE_INTRINSIC_LATENCY: return CLI_VERB_INTRINSIC_LATENCY;
+    case CLI_MODE_HINT: return CLI_VERB_HINT;
+    case CLI_MODE_EVAL: return options->debugs_script ? CLI_VERB_DEBUG : CLI_VERB_EVAL;
+    case CLI_MODE_COMMAND: return options->argc > 0 ? CLI_VERB_COMMAND : CLI_VERB_SESSION;
+    }
+    return CLI_VERB_NONE;
+}
+
+/* Refuses what the verb would ignore. That includes words: `--scan 'tmp:*'` would list all keys,
+ * perhaps to a pipe that deletes them. */
+static bool check_verb(struct cli_options *options)
+{
+    enum cli_verb verb = verb_of(options);
+    if (verb == CLI_VERB_NONE) return true;
+    const char *refused = given_options_find_refused(&options->given, verb);
+    if (refused != NULL) return refuse(options, OPTION_REFUSED, refused, cli_verb_name(verb));
+    if (options->argc > 0 && (WITH_WORDS & OPTION_VERB(verb)) == 0)
+        return refuse(options, "Unexpected argument for %s: '%s'", cli_verb_name(verb),
+                      options->argv[0]);
+    const char *conflict = cluster_options_find_conflict(&options->cluster);
+    return conflict == NULL || refuse(options, "%s", conflict);
+}
+
 /* What each option alone cannot know. */
 static bool check_together(struct cli_options *options)
 {
     bool has_tag = false;
-    for (size_t i = 0; options->tag != NULL && i < options->argc; ++i)
-        has_tag = has_tag || strcmp(options->argv[i], options->tag) == 0;
+    const char *subcommand = options->cluster.subcommand;
+    bool is_call = subcommand != NULL && cli_verb_of_subcommand(subcommand, NULL) == CLI_VERB_CALL;
+    size_t count = is_call ? options->cluster.word_count : options->argc;
+    char *const *words = is_call ? options->cluster.words : options->argv;
+    for (size_t i = 0; options->tag != NULL && i < count; ++i)
+        has_tag = has_tag || strcmp(words[i], options->tag) == 0;
     if (options->debugs_script && options->script_path == NULL)
         return refuse(options, "Options --ldb and --ldb-sync-mode require --eval.");
     if (options->debugs_script && cli_options_wants_json(options))
         return refuse(options, "Option --ldb does not support JSON output.");
     if (options->tag != NULL && options->reads_last_argument)
         return refuse(options, "Options -x and -X are mutually exclusive.");
-    if (options->tag != NULL && !has_tag && options->argc > 0)
+    if (options->tag != NULL && !has_tag && count > 0)
         return refuse(options, "Using -X option but stdin tag not match.");
     return true;
 }
@@ -497,13 +602,14 @@ bool cli_options_read(struct cli_options *options, int argc, char **argv)
     if (!read_environment(options)) return false;
     int index = 1;
     for (; index < argc && argv[index][0] == '-'; ++index) {
+        size_t left = (size_t)(argc - index);
         struct option_match match =
-            option_table_read(&table, options, (size_t)(argc - index), argv + index);
+            option_table_read(&cli_option_table, options, &options->given, left, argv + index);
         struct reading at = { .options = options, .name = argv[index], .value = match.value };
         const struct option_row *row = match.row;
         int taken = match.fault == OPTION_OK ? match.word_count : 0;
         if (row == NULL)
-            taken = cluster_options_take(&options->cluster, (size_t)(argc - index), argv + index);
+            taken = cluster_options_take(&options->cluster, &options->given, left, argv + index);
         if (taken < 0) return refuse_value(options, at.name, argv[index + 1]);
         if (strcmp(at.name, "-h") == 0 && taken == 0) {
             options->mode = CLI_MODE_HELP;
@@ -517,7 +623,7 @@ bool cli_options_read(struct cli_options *options, int argc, char **argv)
     }
     options->argc = (size_t)(argc - index);
     options->argv = argv + index;
-    if (!check_together(options)) return false;
+    if (!check_together(options) || !check_verb(options)) return false;
     /* Without AUTH the commands would run as the default user. A nopass user takes any password. */
     if (options->user != NULL && options->password == NULL)
         options->password = memory_copy_text("");

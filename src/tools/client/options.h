@@ -17,7 +17,7 @@ enum cli_format {
     CLI_FORMAT_QUOTED_JSON,
 };
 
-/* Of several, the first here is done. */
+/* Of several, the first here counts. It refuses the options that chose the others. */
 enum cli_mode {
     CLI_MODE_HELP,
     CLI_MODE_VERSION,
@@ -53,6 +53,7 @@ struct cli_options {
     bool shows_password;       /* it was on the command line, for everybody to see */
     bool is_quiet_of_password; /* --no-auth-warning */
     int database;
+    bool names_database; /* -n was given */
     int protocol; /* 0: not chosen */
     enum connect_family family;
     bool is_multipath;
@@ -83,10 +84,13 @@ struct cli_options {
     const char *path; /* where --rdb and --functions-rdb write to; "-": standard output */
     const char *line; /* --test_hint: what somebody has typed */
     struct cluster_options cluster;
+    struct given_options given;
     size_t argc;
     char **argv;       /* borrowed: the words that are left */
     char refusal[512]; /* why cli_options_read has failed */
 };
+
+extern const struct tool_option_table cli_option_table;
 
 /* False when the arguments are wrong: the reason was printed to standard error. */
 bool cli_options_read(struct cli_options *options, int argc, char **argv);

@@ -37,6 +37,7 @@ struct backup {
     struct backup_writer writer;
     unsigned attempts;
     time_us held_us;
+    struct key_counts counts; /* once the backup was read back */
     size_t removed_count;
 };
 
@@ -412,7 +413,7 @@ static bool load_view(struct view *view, const char *addresses)
     return first.size > 0 && load_view_at(view, first);
 }
 
-static bool save_and_verify(struct backup *backup, uint64_t *key_count)
+static bool save_and_verify(struct backup *backup)
 {
     struct console *console = backup->view->console;
     if (!load_view(backup->view, backup->run->options->words[0])) return false;
@@ -422,7 +423,7 @@ static bool save_and_verify(struct backup *backup, uint64_t *key_count)
     /* Catch Ctrl-C, so that an interrupted backup can remove its incomplete files. */
     terminal_catch_interrupt();
     if (backup_writer_open(&backup->writer, console, root, is_dated) && save(backup) &&
-        (!is_dated || backup_verify_directory(console, backup->writer.path, key_count)))
+        (!is_dated || backup_verify_directory(console, backup->writer.path, &backup->counts)))
         return true;
     if (terminal_is_interrupted()) console_print(console, CONSOLE_BAD, "[ERR] Interrupted.\n");
     if (!backup->writer.is_refused)
@@ -435,6 +436,7 @@ static void backup_fini(struct backup *backup)
     if (backup->writer.disk != NULL) backup_writer_close(&backup->writer);
     backup_manifest_fini(&backup->manifest);
     memory_free(backup->primaries);
+    key_counts_fini(&backup->counts);
 }
 
 /* Waits before the next attempt at a backup. Returns false if the user interrupted the wait. */
@@ -445,10 +447,10 @@ static bool wait_for_retry(int64_t seconds)
     return !terminal_is_interrupted();
 }
 
-static bool save_with_retries(struct backup *backup, uint64_t *key_count)
+static bool save_with_retries(struct backup *backup)
 {
     struct cluster_run *run = backup->run;
-    for (int64_t retry = 0; !save_and_verify(backup, key_count); retry++) {
+    for (int64_t retry = 0; !save_and_verify(backup); retry++) {
         if (retry >= run->options->retries || backup->writer.is_refused) return false;
         backup_fini(backup);
         *backup = (struct backup){ .run = run, .view = &run->view };
@@ -467,14 +469,13 @@ int subcommand_backup(struct cluster_run *run)
         return 1;
     }
     struct backup backup = { .run = run, .view = &run->view };
-    uint64_t key_count = 0;
-    bool is_complete = save_with_retries(&backup, &key_count), is_good = is_complete;
+    bool is_complete = save_with_retries(&backup), is_good = is_complete;
     if (is_complete) {
         if (!run->options->is_unrecorded) tell_nodes(&backup);
         print_summary(&backup);
     }
     if (is_complete && run->options->keep > 0)
-        is_good = backup_keep(&backup.writer, (size_t)run->options->keep, key_count,
+        is_good = backup_keep(&backup.writer, (size_t)run->options->keep, &backup.counts,
                               &backup.removed_count);
     write_result(&backup, is_complete);
     backup_fini(&backup);

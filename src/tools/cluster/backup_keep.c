@@ -5,13 +5,18 @@
 
 #include "base/memory.h"
 #include "os/directory.h"
+#include "os/terminal.h"
 #include "tools/backup/listing.h"
+#include "tools/cluster/backup_loss.h"
+#include "tools/cluster/json.h"
+#include "tools/common/plural.h"
+#include <inttypes.h>
 #include <stdlib.h>
 
 struct older_backup {
     time_ms created_ms;
-    uint64_t key_count;
     char name[BACKUP_DATE_SIZE + 1];
+    bool stays;
 };
 
 struct backup_search {
@@ -32,8 +37,7 @@ static void consider(void *context, const char *name)
     struct backup_manifest manifest = { 0 };
     if (directory_is_real(path) && backup_manifest_load(search->writer->disk, path, &manifest) &&
         manifest.created_ms < newest->created_ms) {
-        struct older_backup older = { .created_ms = manifest.created_ms,
-                                      .key_count = backup_manifest_key_count(&manifest) };
+        struct older_backup older = { .created_ms = manifest.created_ms };
         memcpy(older.name, name, sizeof(older.name));
         buffer_append(&search->found, bytes_of(&older, sizeof(older)));
     }
@@ -146,26 +150,71 @@ static bool remove_backup(const struct backup_writer *writer, const char *name,
     return !err;
 }
 
-/* Old backups are removed only if the new one has more than half as many keys as each of them;
- * fewer suggests that the cluster has lost data. Comparing with the previous backup alone is not
- * enough: the second backup after a loss would pass, and the good backups would be removed one by
- * one. */
-static bool has_kept_keys(const struct backup_writer *writer, const struct older_backup *all,
-                          size_t count, uint64_t key_count)
+static void report_loss(const struct backup_writer *writer, const char *name,
+                        const struct backup_loss *loss)
 {
-    for (size_t i = 0; i < count; i++) {
-        if (all[i].key_count == 0 || key_count > all[i].key_count / 2) continue;
-        console_print(writer->console, CONSOLE_BAD,
-                      "[ERR] The keys have fallen by half: %s/%s has %llu, the new backup %llu. "
-                      "Nothing was removed. If that is expected, move the larger backups away.\n",
-                      writer->root, all[i].name, (unsigned long long)all[i].key_count,
-                      (unsigned long long)key_count);
-        return false;
+    struct json *json = &writer->console->result;
+    struct buffer place = { 0 };
+    json_open(json, NULL, '{');
+    json_text(json, "name", name);
+    if (loss->scope.database != ALL_DATABASES) {
+        json_integer(json, "database", loss->scope.database);
+        buffer_printf(&place, "database %" PRId64, loss->scope.database);
     }
-    return true;
+    if (loss->scope.slots != NULL) {
+        json_slots(json, "slots", loss->scope.slots);
+        buffer_append_text(&place, place.size > 0 ? ", slots " : "slots ");
+        slot_set_print(loss->scope.slots, &place);
+    }
+    if (loss->witness != NULL) json_text(json, "witness", strrchr(loss->witness, '/') + 1);
+    json_integer(json, "keys_then", (int64_t)loss->keys_then);
+    json_integer(json, "keys_now", (int64_t)loss->keys_now);
+    json_close(json, '}');
+    console_print(writer->console, CONSOLE_WARNING,
+                  "*** Kept the older backup %s/%s: it has %s%" PRIu64 " key%s in %.*s, and the "
+                  "new one has %" PRIu64 ". If that is expected, remove it yourself.\n",
+                  writer->root, name, loss->is_exact ? "" : "up to ", loss->keys_then,
+                  plural(loss->keys_then), (int)place.size, place.data, loss->keys_now);
+    if (loss->witness != NULL)
+        console_print(writer->console, CONSOLE_WARNING,
+                      "*** %s stays as long, because no other backup has a shard with these "
+                      "slots.\n",
+                      loss->witness);
+    buffer_fini(&place);
 }
 
-bool backup_keep(const struct backup_writer *writer, size_t count, uint64_t key_count,
+static void keep_witness(struct older_backup *all, size_t count, const char *path)
+{
+    for (size_t i = 0; path != NULL && i < count; i++)
+        all[i].stays |= strcmp(all[i].name, strrchr(path, '/') + 1) == 0;
+}
+
+/* Goes from the newest backup to the oldest, because each is compared with the newer ones that
+ * stay. */
+static void mark_staying(const struct backup_writer *writer, struct backup_series *series,
+                         struct older_backup *all, size_t older_count, size_t count)
+{
+    json_open(&writer->console->result, "kept", '[');
+    for (size_t i = 0; i < older_count; i++) {
+        char *path = backup_path(writer->root, all[i].name);
+        struct backup_loss loss;
+        bool is_loaded = backup_series_add(series, writer->disk, path);
+        all[i].stays = !is_loaded || i + 1 < count;
+        if (!all[i].stays) {
+            all[i].stays = backup_series_find_loss(series, &loss);
+            if (all[i].stays) {
+                report_loss(writer, all[i].name, &loss);
+                keep_witness(all, i, loss.witness);
+            } else {
+                backup_series_drop_oldest(series);
+            }
+        }
+        memory_free(path);
+    }
+    json_close(&writer->console->result, ']');
+}
+
+bool backup_keep(const struct backup_writer *writer, size_t count, const struct key_counts *counts,
                  size_t *removed_count)
 {
     struct backup_search search = { .writer = writer };
@@ -177,9 +226,13 @@ bool backup_keep(const struct backup_writer *writer, size_t count, uint64_t key_
     size_t older_count = search.found.size / sizeof(*all);
     if (older_count > 0) qsort(all, older_count, sizeof(*all), newest_first);
     older_count = select_own(writer, all, older_count);
-    bool is_good = !err && has_kept_keys(writer, all, older_count, key_count);
-    for (size_t i = older_count; is_good && i >= count; i--)
-        is_good = remove_backup(writer, all[i - 1].name, removed_count);
+    struct backup_series *series = backup_series_create(writer->manifest, counts);
+    mark_staying(writer, series, all, older_count, count);
+    backup_series_destroy(series);
+    /* After Ctrl-C, a backup may have been read only in part. */
+    bool is_good = !err && !terminal_is_interrupted();
+    for (size_t i = older_count; is_good && i-- > 0;)
+        if (!all[i].stays) is_good = remove_backup(writer, all[i].name, removed_count);
     buffer_fini(&search.found);
     return is_good;
 }

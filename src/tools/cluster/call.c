@@ -1,4 +1,5 @@
 /* The subcommands that send the same command to every node: call and set-timeout. */
+#include "tools/client/command_words.h"
 #include "tools/client/format.h"
 #include "tools/cluster/run.h"
 
@@ -48,17 +49,12 @@ static bool select_database(struct cluster_run *run)
     return true;
 }
 
-int subcommand_call(struct cluster_run *run)
+static int call_all(struct cluster_run *run, size_t argc, const struct bytes *argv)
 {
     struct view *view = &run->view;
-    if (!view_load(view, run->host, run->port) || !select_database(run)) return 1;
-    size_t argc = run->options->word_count - 1;
-    struct bytes *argv = memory_alloc(argc * sizeof(*argv));
     console_print(view->console, CONSOLE_TITLE, ">>> Calling");
-    for (size_t i = 0; i < argc; ++i) {
-        argv[i] = bytes_text(run->options->words[i + 1]);
-        console_print(view->console, CONSOLE_TITLE, " %s", run->options->words[i + 1]);
-    }
+    for (size_t i = 1; i < run->options->word_count; ++i)
+        console_print(view->console, CONSOLE_TITLE, " %s", run->options->words[i]);
     console_print(view->console, CONSOLE_TITLE, "\n");
     bool is_first = true;
     bool has_failed = false;
@@ -76,7 +72,6 @@ int subcommand_call(struct cluster_run *run)
     }
     if (view->console->is_json) printf("%s}\n", is_first ? "{" : "");
     view->console->has_document = true;
-    memory_free(argv);
     for (size_t i = 0; i < view->absent.count; ++i) {
         const struct member *absent = &view->absent.items[i];
         if (!is_asked(run->options, absent)) continue;
@@ -84,6 +79,17 @@ int subcommand_call(struct cluster_run *run)
         has_missed |= view_reports_missed(view, absent, NEEDS_NOT_FAILED);
     }
     return has_missed || (has_failed && view->options.fails_on_error) ? 1 : 0;
+}
+
+int subcommand_call(struct cluster_run *run)
+{
+    struct command_words command;
+    bool is_ready = command_words_init(&command, run->general, run->options->word_count - 1,
+                                       run->options->words + 1) &&
+                    view_load(&run->view, run->host, run->port) && select_database(run);
+    int status = is_ready ? call_all(run, command.argc, command.argv) : 1;
+    command_words_fini(&command);
+    return status;
 }
 
 /* Sets cluster-node-timeout on one node, and runs CONFIG REWRITE there. Any error sets

@@ -1,10 +1,10 @@
 /* Adds up the search indexes of the primaries with slots, and names those that lack one. */
 #include "tools/cluster/check_indexes.h"
 
-#include "base/index_record.h"
-#include "base/index_share.h"
 #include "base/memory.h"
 #include "base/number.h"
+#include "index_format/record.h"
+#include "index_format/share.h"
 #include "os/terminal.h"
 
 /* A change reaches the shards one after another, so a difference must last this long. */

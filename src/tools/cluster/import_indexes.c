@@ -4,13 +4,14 @@
  * same index from it, so their indexes are only named. */
 #include "tools/cluster/import_indexes.h"
 
-#include "base/index_record.h"
 #include "base/memory.h"
+#include "base/text.h"
+#include "index_format/record.h"
 
 static void warn(struct view *view, struct bytes name, const char *why)
 {
     struct buffer quoted = { 0 };
-    buffer_append_quoted(&quoted, name);
+    text_append_quoted(&quoted, name);
     console_print(view->console, CONSOLE_WARNING, "*** Not imported: the search index %.*s. %s\n",
                   (int)quoted.size, quoted.data, why);
     buffer_fini(&quoted);

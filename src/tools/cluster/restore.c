@@ -55,44 +55,17 @@ static bool accepts_types(struct cluster_restore *restore)
     return skips;
 }
 
-static bool refuse_older(struct cluster_restore *restore, const struct restore_target *target,
-                         const char *what)
-{
-    console_print(restore->console, CONSOLE_BAD,
-                  "[ERR] The backup has %s, which node %s cannot hold. Upgrade it first.\n", what,
-                  target->server->address);
-    return false;
-}
-
-/* A node whose release lacks a type may still skip its keys, if it was told to. */
-static bool skips(struct cluster_restore *restore, struct restore_target *target, const char *what)
-{
-    return left_out_ask(target->server) == SKIPPING_ON || refuse_older(restore, target, what);
-}
-
-static bool accepts_documents(struct cluster_restore *restore, struct restore_target *target)
-{
-    if (!target->has_new_steps) return skips(restore, target, "JSON documents");
-    return target_step(&restore->targets, target, "DOCUMENTS", -1);
-}
-
-static bool accepts_filters(struct cluster_restore *restore, struct restore_target *target,
-                            size_t kind)
-{
-    if (!target->has_filters) return skips(restore, target, "Bloom filters");
-    return target_step(&restore->targets, target, "FILTERS", (int64_t)kind);
-}
-
 static bool accepts_new_data(struct cluster_restore *restore)
 {
     const struct snapshot_survey *survey = restore->source.survey;
     TARGETS_EACH(&restore->targets, target)
     {
-        if (!target->has_new_steps && !database_set_is_empty(&survey->pinned))
-            return refuse_older(restore, target, "pinned databases");
-        if (survey->has_documents && !accepts_documents(restore, target)) return false;
+        if (survey->has_documents && !target_step(&restore->targets, target, "DOCUMENTS", -1))
+            return false;
         for (size_t kind = 0; kind < COUNT_OF(survey->has_filters); kind++)
-            if (survey->has_filters[kind] && !accepts_filters(restore, target, kind)) return false;
+            if (survey->has_filters[kind] &&
+                !target_step(&restore->targets, target, "FILTERS", (int64_t)kind))
+                return false;
     }
     return true;
 }
@@ -204,12 +177,10 @@ static bool plan_pinned(struct cluster_restore *restore)
 }
 
 /* Whether restoring into this node needs the ACL permission for FLUSHALL. It does if keys that
- * clients wrote must be deleted. A node of release 0.3 also needs the permission to discard an
- * unfinished restore. */
+ * clients wrote must be deleted. */
 static bool needs_flushall(const struct restore_target *target)
 {
-    return !target->has_new_steps ||
-           (target->state.has_keys && !restore_mark_is_closed(&target->state.mark));
+    return target->state.has_keys && !restore_mark_is_closed(&target->state.mark);
 }
 
 /* Whether the ACL user may run the commands that the restore needs, on every primary. Each command
@@ -296,8 +267,7 @@ static bool flush_all(struct cluster_restore *restore)
         if (!target_flush(&restore->targets, target)) return false;
         if (restore->flushes && !server_command(target->server, "FUNCTION", "FLUSH", NULL))
             return false;
-        if (restore->flushes && target->has_indexes &&
-            !target_step(&restore->targets, target, "INDEXFLUSH", -1))
+        if (restore->flushes && !target_step(&restore->targets, target, "INDEXFLUSH", -1))
             return false;
     }
     return true;
@@ -570,7 +540,8 @@ int subcommand_restore(struct cluster_run *run)
 {
     struct cluster_restore restore = { .run = run, .console = run->view.console };
     const struct cluster_options *options = run->options;
-    if (options->aborts ? options->flush != NULL : options->word_count < 2) {
+    bool has_backup = options->word_count > 1;
+    if (options->aborts ? has_backup || options->flush != NULL : !has_backup) {
         console_fail(restore.console,
                      "[ERR] restore takes either a backup, or --cluster-abort without "
                      "--cluster-flush\n");

@@ -4,17 +4,7 @@
  * warning, and never keeps the keys from being restored. */
 #include "tools/cluster/restore_indexes.h"
 
-#include "base/index_record.h"
-
-/* A query needs the index on every shard, so one primary without search keeps it from all. */
-static bool have_search(const struct restore_targets *targets)
-{
-    TARGETS_EACH(targets, target)
-    {
-        if (!target->has_indexes) return false;
-    }
-    return true;
-}
+#include "index_format/record.h"
 
 /* Every shard gets an index, except that of a pinned database. */
 static bool belongs_to(const struct restore_targets *targets, struct restore_target *target,
@@ -73,7 +63,7 @@ static bool ask(struct restore_targets *targets, const char *step, struct bytes 
 bool restore_indexes_check(struct restore_targets *targets, const struct snapshot_survey *survey,
                            bool flushes)
 {
-    if (flushes || !have_search(targets)) return true;
+    if (flushes) return true;
     for (struct bytes list = buffer_bytes(&survey->indexes), text;
          index_records_next(&list, &text);) {
         struct resp_value *refusal;
@@ -90,10 +80,6 @@ bool restore_indexes_load(struct restore_targets *targets, const struct snapshot
     *count = 0;
     for (struct bytes list = buffer_bytes(&survey->indexes), text;
          index_records_next(&list, &text);) {
-        if (!have_search(targets)) {
-            tell(targets, CONSOLE_WARNING, left_out, text, BYTES("search needs Eir 0.6 or later"));
-            continue;
-        }
         struct resp_value *refusal;
         if (!ask(targets, "INDEXLOAD", text, &refusal)) return false;
         if (refusal != NULL) tell(targets, CONSOLE_WARNING, left_out, text, refusal->text);

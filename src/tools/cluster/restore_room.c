@@ -27,42 +27,6 @@ static bool refuse(struct restore_targets *targets, const struct restore_target 
     return false;
 }
 
-/* ---- nodes of release 0.3, which have no dry run ---- */
-
-/* Estimates the memory that the backup's keys in `slots` need. It is the larger of two figures:
- * their encoded size, which is too low for most collections, and the memory that they took on their
- * nodes according to the manifest. For a backup that is read from a pipe, only the second is
- * known. */
-static uint64_t estimate_bytes(const struct backup_source *source, const struct slot_bitmap *slots)
-{
-    uint64_t encoded = 0, former = 0;
-    for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
-        if (!slot_set_has(slots, slot)) continue;
-        encoded += source->survey->slot_bytes[slot];
-        for (size_t i = 0; i < source->manifest->part_count; i++) {
-            const struct backup_part *part = &source->manifest->parts[i];
-            if (slot_set_has(&part->slots, slot)) former += part->memory_bytes / part->slots.count;
-        }
-    }
-    return MAX(encoded, former);
-}
-
-static bool seems_to_fit(struct restore_targets *targets, const struct restore_target *target,
-                         const struct backup_source *source)
-{
-    uint64_t bytes = target->state.memory_at_start + estimate_bytes(source, &target->slots);
-    if (bytes > target->state.memory_max && !targets->run->options->says_yes) {
-        (void)refuse(targets, target, bytes, "try all the same with --cluster-yes");
-        console_print(targets->console, CONSOLE_BAD, RESTORE_YES_MEANS);
-        return false;
-    }
-    console_print(targets->console, CONSOLE_WARNING,
-                  "*** Node %s is of release 0.3, and cannot measure the backup. The restore fails "
-                  "if it reaches maxmemory.\n",
-                  target->server->address);
-    return true;
-}
-
 /* ---- the dry run ---- */
 
 /* A restore fills the backlog, which counts against maxmemory. A node ignores the backlog when it
@@ -129,7 +93,7 @@ static bool measure(struct restore_targets *targets, struct backup_source *sourc
                   ">>> Measuring the memory that the keys will take\n");
     TARGETS_EACH(targets, target)
     {
-        if (target->has_new_steps && !target_step(targets, target, "MEASURE", -1)) return false;
+        if (!target_step(targets, target, "MEASURE", -1)) return false;
     }
     if (!restore_send(targets, source, true, &keys)) return false;
     TARGETS_EACH(targets, target)
@@ -145,13 +109,7 @@ static bool measure(struct restore_targets *targets, struct backup_source *sourc
 bool restore_room_check(struct restore_targets *targets, struct backup_source *source)
 {
     bool needs_dry_run = false;
-    TARGETS_EACH(targets, target)
-    {
-        needs_dry_run |= target_needs_dry_run(target);
-        if (target->state.memory_max > 0 && !target->has_new_steps &&
-            !seems_to_fit(targets, target, source))
-            return false;
-    }
+    TARGETS_EACH(targets, target) needs_dry_run |= target_needs_dry_run(target);
     if (!needs_dry_run || source->is_pipe || measure(targets, source)) return true;
     bool is_displaced = false;
     TARGETS_EACH(targets, target) is_displaced |= target->is_displaced;
@@ -170,7 +128,7 @@ bool restore_room_prepare(struct restore_targets *targets)
     time_ms deadline_ms = clock_now_ms() + targets->run->options->timeout_ms;
     TARGETS_EACH(targets, target)
     {
-        if (target->has_new_steps && !target_step(targets, target, "EVICT", -1)) return false;
+        if (!target_step(targets, target, "EVICT", -1)) return false;
         struct target_state state;
         for (;; terminal_pause(POLL_US)) {
             if (!target_read_state(target->server, &state)) return false;

@@ -18,7 +18,7 @@ bool restore_room_report(struct restore_targets *targets, uint64_t *evicted_coun
 
 /* This line follows each refusal that recommends the flag, which overrides the others too. */
 #define RESTORE_YES_MEANS                                                                          \
-    "That flag accepts an incomplete backup, function libraries that fail, the eviction of every " \
-    "key, and the risk that a node of release 0.3 lacks memory.\n"
+    "That flag accepts an incomplete backup, function libraries that fail, and the eviction of "   \
+    "every key.\n"
 
 #endif

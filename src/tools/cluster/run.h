@@ -7,6 +7,7 @@
 
 struct cluster_run {
     const struct cluster_options *options;
+    const struct cli_options *general; /* the options that are not only for --cluster */
     struct view view;
     /* The host of the first node address on the command line. The subcommand `backup` does not use
      * it, and parses its own list of addresses. */

@@ -51,7 +51,7 @@ bool site_open(struct remote_site *site, const char *host, uint16_t port)
     if (site->status.role != SITE_UNKNOWN) return true;
     console_print(site->console, CONSOLE_BAD,
                   "[ERR] %s does not tell its role. The address must lead to a working node of "
-                  "Eir 0.5 or later: to its client port or primary-port, not to proxy-port. A TLS "
+                  "Eir: to its client port or primary-port, not to proxy-port. A TLS "
                   "port needs --tls.\n",
                   site->server->address);
     return false;

@@ -205,7 +205,7 @@ static int run_row(const struct subcommand_row *row, const struct cli_options *o
 {
     struct console console;
     struct cluster_options completed = addresses_complete(options, address_rules_of(row));
-    struct cluster_run run = { .options = &completed };
+    struct cluster_run run = { .options = &completed, .general = options };
     bool is_json = options->format == CLI_FORMAT_JSON || options->format == CLI_FORMAT_QUOTED_JSON;
     console_init(&console, is_json, options->cluster.says_yes);
     view_init(&run.view, options, &console);

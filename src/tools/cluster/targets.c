@@ -67,20 +67,20 @@ static bool refuse(struct restore_targets *targets, const struct remote_node *se
 
 /* ---- finding the targets ---- */
 
-/* Finds out whether the node supports the restore steps added after release 0.3, which answers
- * LOADBACKUP VERSION with a syntax error. Other errors are ignored here, because the first step of
- * the restore will get them again. */
-static bool ask_version(struct restore_target *target)
+/* Release 0.6 has version 3 of the steps, and 0.3 answers with a syntax error. Other errors are
+ * ignored here, because the first step of the restore will get them again. */
+static bool has_all_steps(struct restore_targets *targets, struct remote_node *server)
 {
     struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("VERSION") };
-    struct resp_value *reply = server_try(target->server, COUNT_OF(argv), argv);
+    struct resp_value *reply = server_try(server, COUNT_OF(argv), argv);
     if (reply == NULL) return false;
-    target->has_new_steps =
-        reply->type != RESP_ERROR || !bytes_equal(reply->text, BYTES("ERR syntax error"));
-    target->has_filters = target->has_indexes =
-        target->has_new_steps && (reply->type != RESP_INTEGER || reply->integer >= 3);
+    bool is_outdated = reply->type == RESP_INTEGER
+                           ? reply->integer < 3
+                           : bytes_equal(reply->text, BYTES("ERR syntax error"));
     resp_value_destroy(reply);
-    return true;
+    if (!is_outdated) return true;
+    return refuse(targets, server,
+                  "runs a release before 0.6. Upgrade it, or use its own eir-cli.");
 }
 
 static bool add_server(struct restore_targets *targets, struct remote_node *server)
@@ -106,7 +106,7 @@ static bool add_server(struct restore_targets *targets, struct remote_node *serv
                       "is Valkey or an earlier Eir, and cannot be closed for a restore. Upgrade "
                       "it, or fail over to a replica of this release.");
     if (!target.state.is_primary) return refuse(targets, server, "is a replica.");
-    if (!ask_version(&target)) return false;
+    if (!has_all_steps(targets, server)) return false;
     targets->items = memory_realloc(targets->items, (targets->count + 1) * sizeof(target));
     targets->items[targets->count++] = target;
     return true;
@@ -284,10 +284,7 @@ bool target_close(struct restore_targets *targets, struct restore_target *target
 
 bool target_flush(struct restore_targets *targets, struct restore_target *target)
 {
-    struct bytes argv[] = { BYTES("FLUSHALL"), BYTES("ASYNC") };
-    if (!target->needs_flush) return true;
-    return target->has_new_steps ? target_step(targets, target, "FLUSH", -1)
-                                 : target_command(targets, target, COUNT_OF(argv), argv);
+    return !target->needs_flush || target_step(targets, target, "FLUSH", -1);
 }
 
 /* ---- waiting for the copies ---- */

@@ -26,10 +26,7 @@ struct restore_target {
     struct remote_node *server; /* the node to restore into; borrowed from the cluster view */
     struct slot_bitmap slots;
     struct target_state state;
-    bool has_new_steps; /* the node has LOADBACKUP MEASURE, FITS, FLUSH and EVICT (after 0.3) */
-    bool has_filters;   /* the node has LOADBACKUP FILTERS (after 0.5) */
-    bool has_indexes;   /* and its steps for search indexes */
-    bool needs_flush;   /* the node had keys when this restore closed it to clients */
+    bool needs_flush; /* the node had keys when this restore closed it to clients */
     /* The node has replied that this tool's restore or dry run is no longer in progress, as when
      * another restore has taken over. */
     bool is_displaced;
@@ -66,7 +63,7 @@ bool target_read_state(struct remote_node *server, struct target_state *state);
 
 static inline bool target_needs_dry_run(const struct restore_target *target)
 {
-    return target->has_new_steps && target->state.memory_max > 0;
+    return target->state.memory_max > 0;
 }
 
 /* Sends a request without waiting for its reply. If too many replies are outstanding, it first

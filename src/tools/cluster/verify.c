@@ -1,7 +1,8 @@
 /* The subcommand verify: checks a backup, and prints what it holds. */
 #include "tools/cluster/verify.h"
 
-#include "base/index_record.h"
+#include "base/memory.h"
+#include "index_format/record.h"
 #include "os/clock.h"
 #include "tools/cluster/json.h"
 #include "tools/cluster/run.h"
@@ -17,12 +18,15 @@ static bool has_all_files(const struct backup_source *source)
     return false;
 }
 
-bool backup_verify_directory(struct console *console, const char *path, uint64_t *key_count)
+bool backup_verify_directory(struct console *console, const char *path, struct key_counts *counts)
 {
     struct backup_source source;
     bool is_good = source_open(&source, console, path) && source_read(&source, NULL, NULL) &&
                    has_all_files(&source) && backup_warn_of_gaps(&source);
-    *key_count = is_good ? source.survey->key_count : 0;
+    if (is_good) {
+        *counts = source.survey->counts;
+        source.survey->counts = (struct key_counts){ 0 };
+    }
     source_fini(&source);
     return is_good;
 }

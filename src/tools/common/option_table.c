@@ -1,6 +1,7 @@
-/* The reader of options for eir-cli, its --cluster and --cluster local, and eir-benchmark. */
+/* The reader of options for all tools. */
 #include "tools/common/option_table.h"
 
+#include "base/ensure.h"
 #include "base/memory.h"
 #include "base/number.h"
 
@@ -40,8 +41,25 @@ static enum option_fault store(const struct tool_option *option, const char *val
     return OPTION_OK;
 }
 
+void given_options_add(struct given_options *given, const struct tool_option *option)
+{
+    ensure(option->verbs != 0);
+    for (size_t i = 0; i < given->count; i++)
+        if (given->rows[i] == option) return;
+    ensure(given->count < GIVEN_OPTIONS_MAX);
+    given->rows[given->count++] = option;
+}
+
+const char *given_options_find_refused(const struct given_options *given, unsigned verb)
+{
+    ensure(verb < OPTION_VERBS_MAX);
+    for (size_t i = 0; i < given->count; i++)
+        if ((given->rows[i]->verbs & OPTION_VERB(verb)) == 0) return given->rows[i]->name;
+    return NULL;
+}
+
 struct option_match option_table_read(const struct tool_option_table *table, void *options,
-                                      size_t argc, char **argv)
+                                      struct given_options *given, size_t argc, char **argv)
 {
     const char *word = argv[0];
     size_t size = table->allows_equals ? strcspn(word, "=") : strlen(word);
@@ -60,5 +78,6 @@ struct option_match option_table_read(const struct tool_option_table *table, voi
         match.fault = OPTION_MISSING_VALUE;
     }
     if (match.fault == OPTION_OK) match.fault = store(option, match.value, options);
+    if (match.fault == OPTION_OK) given_options_add(given, option);
     return match;
 }

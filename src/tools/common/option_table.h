@@ -1,5 +1,9 @@
 /* Reading a command-line option by a table with one row for each option. The reader prints nothing:
- * each program words its own errors, because scripts match those of the program it replaces. */
+ * each program words its own errors, because scripts match those of the program it replaces.
+ *
+ * A verb is one thing that a program can do: a subcommand, a mode or a scenario. Each row names the
+ * verbs that take its option, and all others refuse it. A verb that ignored -n or
+ * --cluster-simulate would do more than it was asked to. */
 #ifndef EIR_TOOLS_COMMON_OPTION_TABLE_H
 #define EIR_TOOLS_COMMON_OPTION_TABLE_H
 
@@ -22,6 +26,21 @@ struct tool_option {
     const char *argument; /* the value's name in the help; NULL: the option takes no value */
     int64_t low, high;    /* the lowest and highest value of a numeric option */
     const char *help;     /* NULL: the help does not list the option */
+    uint64_t verbs;       /* the verbs that take the option, as a union of OPTION_VERB */
+};
+
+#define OPTION_VERBS_MAX  64
+#define OPTION_VERB(verb) (UINT64_C(1) << (verb))
+/* For an option that cannot change what a verb does to data, such as one of the connection or the
+ * output. Scripts pass those to every call. */
+#define ALL_VERBS UINT64_MAX
+
+#define GIVEN_OPTIONS_MAX 128
+
+/* The options on a command line, each once. A zeroed struct has none. */
+struct given_options {
+    const struct tool_option *rows[GIVEN_OPTIONS_MAX]; /* borrowed */
+    size_t count;
 };
 
 struct tool_option_table {
@@ -50,11 +69,19 @@ struct option_match {
 
 /* Returns the row of the option with this name, or NULL. */
 const void *option_table_find(const struct tool_option_table *table, struct bytes name);
-/* Reads the option at argv[0], and stores its value in the struct that `options` points to. */
+/* Reads the option at argv[0], stores its value in the struct that `options` points to, and adds it
+ * to `given`. */
 struct option_match option_table_read(const struct tool_option_table *table, void *options,
-                                      size_t argc, char **argv);
+                                      struct given_options *given, size_t argc, char **argv);
 /* Sets `number` only if `text` is an integer within the option's range. */
 enum option_fault option_table_parse_number(const struct tool_option *option, struct bytes text,
                                             int64_t *number);
+
+void given_options_add(struct given_options *given, const struct tool_option *option);
+/* Returns the name of the first option that `verb` does not take, or NULL. */
+const char *given_options_find_refused(const struct given_options *given, unsigned verb);
+
+/* The message for that option. Its arguments are the names of the option and of the verb. */
+#define OPTION_REFUSED "%s is no option of %s"
 
 #endif

@@ -97,8 +97,9 @@ static void add_defaults(const struct local_state *state, const struct local_nod
     }
     if (state->has_proxy) {
         add_number(argv, "--proxy-port", state->plain_port + node->index);
-        words_add(argv, "--proxy-split-databases", "0", "--cluster-pinned-databases", "1-15",
+        words_add(argv, "--cluster-pinned-databases", state->pins_database_0 ? "0-15" : "1-15",
                   (char *)NULL);
+        if (!state->pins_database_0) words_add(argv, "--proxy-split-databases", "0", (char *)NULL);
     }
     if (state->has_tls) {
         add_number(argv, "--port", 0);

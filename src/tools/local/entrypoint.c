@@ -1,5 +1,5 @@
 /* The entry point of the slim container image. The entry script of the other image calls it to
- * start the test cluster, and for a password.
+ * start the test cluster, and to read a password's file as root.
  *
  * Environment variables can select the test cluster too, because many CI systems pass no arguments
  * to a service. Their names avoid the endings of the variables that Kubernetes and Docker's links
@@ -12,27 +12,20 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "base/number.h"
-#include "os/disk.h"
+#include "os/environment.h"
 #include "os/program.h"
 #include "tools/local/options.h"
 #include <stdio.h>
 #include <stdlib.h>
 
-#define STATUS_NOT_RUN    127
-#define PASSWORD_FILE_MAX (4 * KIB)
-
-/* An empty variable counts as unset: that is how a CI system passes a variable which it lacks. */
-static const char *variable(const char *name)
-{
-    const char *value = getenv(name);
-    return value != NULL && value[0] != '\0' ? value : NULL;
-}
+#define STATUS_NOT_RUN 127
+#define CONFIGURATION  "/usr/local/etc/valkey/valkey.conf"
 
 /* Reads a yes/no environment variable. It accepts true and false too, because YAML turns an
  * unquoted yes into true. */
 static bool read_switch(const char *name, bool *is_on)
 {
-    struct bytes value = bytes_text(variable(name) != NULL ? variable(name) : "no");
+    struct bytes value = bytes_text(environment_find(name) != NULL ? environment_find(name) : "no");
     *is_on =
         bytes_is_word(value, "yes") || bytes_is_word(value, "true") || bytes_is_word(value, "1");
     if (*is_on || bytes_is_word(value, "no") || bytes_is_word(value, "false") ||
@@ -42,47 +35,24 @@ static bool read_switch(const char *name, bool *is_on)
     return false;
 }
 
-/* Returns why the file has no password, or NULL. Editors and `echo` end a file with a line break,
- * so the last one is no part of the password. */
-static const char *read_password_file(const char *path, struct buffer *password)
-{
-    struct disk *disk = os_disk_create();
-    enum err err = disk_read_whole(disk, path, PASSWORD_FILE_MAX, password);
-    os_disk_destroy(disk);
-    if (err) return err_text(err);
-    if (password->size > 0 && password->data[password->size - 1] == '\n') {
-        password->size--;
-        if (password->size > 0 && password->data[password->size - 1] == '\r') password->size--;
-    }
-    /* An empty password would admit everybody. */
-    if (password->size == 0) return "the file is empty";
-    if (bytes_index_of(buffer_bytes(password), '\0') >= 0) return "the file has a zero byte";
-    buffer_append_byte(password, '\0');
-    return NULL;
-}
-
 /* Replaces EIR_PASSWORD_FILE by EIR_PASSWORD, and lets the command-line tools log in with it. This
  * is done for any command, so docker-entrypoint.sh can have root read the file before it changes
  * the user. */
 static bool export_password(void)
 {
-    const char *path = variable("EIR_PASSWORD_FILE");
-    if (path != NULL) {
-        struct buffer password = { 0 };
-        const char *why = variable("EIR_PASSWORD") != NULL ? "EIR_PASSWORD is set too"
-                                                           : read_password_file(path, &password);
-        if (why != NULL)
-            (void)fprintf(stderr, "eir-cli: cannot use EIR_PASSWORD_FILE %s: %s\n", path, why);
-        else
-            ensure(setenv("EIR_PASSWORD", password.data, 1) == 0);
-        buffer_fini(&password);
-        if (why != NULL) return false;
+    struct buffer password = { 0 }, error = { 0 };
+    bool is_read = environment_password(&password, &error);
+    if (!is_read) (void)fprintf(stderr, "eir-cli: %.*s\n", (int)error.size, error.data);
+    if (password.size > 0) {
+        buffer_append_byte(&password, '\0');
+        ensure(setenv("EIR_PASSWORD", password.data, 1) == 0);
         ensure(unsetenv("EIR_PASSWORD_FILE") == 0);
+        if (getenv("REDISCLI_AUTH") == NULL)
+            ensure(setenv("VALKEYCLI_AUTH", password.data, 0) == 0);
     }
-    const char *password = variable("EIR_PASSWORD");
-    if (password != NULL && getenv("REDISCLI_AUTH") == NULL)
-        ensure(setenv("VALKEYCLI_AUTH", password, 0) == 0);
-    return true;
+    buffer_fini(&password);
+    buffer_fini(&error);
+    return is_read;
 }
 
 static bool add_variables(struct word_list *argv)
@@ -93,13 +63,12 @@ static bool add_variables(struct word_list *argv)
                  { "EIR_CLUSTER_REPLICAS", "--replicas=" },
                  { "EIR_CLUSTER_FIRST_PORT", "--port=" },
                  { "EIR_CLUSTER_HOST", "--announce=" },
-                 { "EIR_PASSWORD", "--option=requirepass=" },
                  { "EIR_CLUSTER_PASSWORD", "--option=requirepass=" } };
     for (size_t i = 0; i < COUNT_OF(rows); i++)
-        if (variable(rows[i].name) != NULL)
-            words_adopt(argv, word_format("%s%s", rows[i].option, variable(rows[i].name)));
+        if (environment_find(rows[i].name) != NULL)
+            words_adopt(argv, word_format("%s%s", rows[i].option, environment_find(rows[i].name)));
 
-    const char *proxy = variable("EIR_CLUSTER_PROXY");
+    const char *proxy = environment_find("EIR_CLUSTER_PROXY");
     uint64_t port;
     bool has_proxy = false, has_tls;
     if (proxy != NULL && number_parse_unsigned(bytes_text(proxy), &port) && port > 1)
@@ -115,7 +84,7 @@ static bool add_variables(struct word_list *argv)
 
 static void add_extra_flags(struct word_list *argv)
 {
-    const char *at = variable("VALKEY_EXTRA_FLAGS");
+    const char *at = environment_find("VALKEY_EXTRA_FLAGS");
     for (size_t size; at != NULL && *(at += strspn(at, " \t\n")) != '\0'; at += size) {
         size = strcspn(at, " \t\n");
         words_adopt(argv, bytes_copy_text(bytes_of(at, size)));
@@ -127,6 +96,14 @@ static void add_extra_flags(struct word_list *argv)
 static bool list_cluster(const char *program, char **words, bool are_for_server,
                          struct word_list *argv)
 {
+    /* The file may have a password, which must not be dropped in silence. */
+    if (environment_config_file() != NULL) {
+        (void)fprintf(stderr,
+                      "eir-cli: the test cluster does not read %s. Remove that, and give its "
+                      "options as arguments\n",
+                      environment_config_file());
+        return false;
+    }
     words_add(argv, program, "--cluster", "local", "up", "--foreground", "--option", "bind=* -::*",
               "--option", "protected-mode=no", "--option", "cluster-announce-ip=127.0.0.1",
               "--option", "http-port=0", "--option", "http-bind=0.0.0.0", (char *)NULL);
@@ -157,46 +134,30 @@ static bool names_server(const char *word)
            strcmp(name, "redis-server") == 0;
 }
 
-static bool add_password(struct word_list *argv)
-{
-    if (variable("EIR_PASSWORD") == NULL) return true;
-    struct buffer text = { 0 }, path = { 0 };
-    server_option_print_password(bytes_text(variable("EIR_PASSWORD")), &text);
-    enum err err = program_hand_over(buffer_bytes(&text), &path);
-    if (err) {
-        (void)fprintf(stderr, "eir-cli: cannot pass the password on: %s\n", err_text(err));
-    } else {
-        words_add(argv, "--include", (char *)NULL);
-        words_adopt(argv, bytes_copy_text(buffer_bytes(&path)));
-    }
-    buffer_fini(&path);
-    buffer_fini(&text);
-    return !err;
-}
-
 static bool is_question(const char *word)
 {
     return strcmp(word, "--version") == 0 || strcmp(word, "-v") == 0 ||
            strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0;
 }
 
-/* The entry point's own options stand between the configuration file and the container's options.
- * So they override the file, and those options override them. */
-static bool list_server(const char *server, char **words, struct word_list *argv)
+static void list_server(const char *server, char **words, struct word_list *argv)
 {
-    if (variable("EIR_CLUSTER_PASSWORD") != NULL)
+    if (environment_find("EIR_CLUSTER_PASSWORD") != NULL)
         (void)fputs("eir-cli: EIR_CLUSTER_PASSWORD is ignored without EIR_CLUSTER=yes\n", stderr);
+    ensure(setenv("EIR_FOREGROUND", "yes", 1) == 0);
+    ensure(setenv("EIR_READY_SOCKET", "eir", 0) == 0);
     words_add(argv, server, (char *)NULL);
-    bool asks = words[0] != NULL && is_question(words[0]);
+    if (words[0] != NULL && strcmp(words[0], "--check-config") == 0)
+        words_add(argv, *words++, (char *)NULL);
+    /* A variable that is not set leaves an empty word in the place of the file. */
+    if (words[0] != NULL && words[0][0] == '\0') words++;
+    bool needs_file =
+        words[0] == NULL || (strncmp(words[0], "--", 2) == 0 && !is_question(words[0]));
     /* Protected mode is turned off, since a container's clients are never local. That is left to a
      * configuration file, if there is one. */
-    if (asks || (words[0] != NULL && strncmp(words[0], "--", 2) != 0))
-        words_add(argv, *words++, (char *)NULL);
-    else
+    if (needs_file && environment_config_file() == NULL)
         words_add(argv, "--protected-mode", "no", (char *)NULL);
-    if (!asks && !add_password(argv)) return false;
     for (; *words != NULL; words++) words_add(argv, *words, (char *)NULL);
-    return true;
 }
 
 static bool list_command(const char *program, char **words, struct word_list *argv,
@@ -209,9 +170,10 @@ static bool list_command(const char *program, char **words, struct word_list *ar
         is_good = list_cluster(program, words + 1, false, argv);
     } else if (words[0] == NULL || has_server || words[0][0] == '-' || is_file(words[0])) {
         if (!read_switch("EIR_CLUSTER", is_cluster)) return false;
-        is_good = *is_cluster
-                      ? list_cluster(program, words + has_server, true, argv)
-                      : list_server(has_server ? words[0] : "eir-server", words + has_server, argv);
+        if (*is_cluster)
+            is_good = list_cluster(program, words + has_server, true, argv);
+        else
+            list_server(has_server ? words[0] : "eir-server", words + has_server, argv);
     } else {
         for (; *words != NULL; words++) words_add(argv, *words, (char *)NULL);
         return true;
@@ -224,6 +186,7 @@ int entrypoint_run(const char *program, char **words, int (*run_cli)(int argc, c
 {
     struct word_list argv = { 0 };
     bool is_cluster = false;
+    ensure(setenv("EIR_CONFIG_FILE", CONFIGURATION, 0) == 0);
     bool is_good = export_password() && list_command(program, words, &argv, &is_cluster);
     int status = 1;
     if (is_good && is_cluster) {

@@ -16,15 +16,9 @@ struct verb_row {
 
 enum { OPTION_SECONDS = OPTION_CUSTOM, OPTION_LIST };
 
-struct local_row {
-    struct tool_option option;
-    unsigned verbs; /* a bit for each subcommand of --cluster local that accepts this option */
-};
-
 #define FIELD(name) offsetof(struct local_options, name)
-#define FOR(verb)   (1U << VERB_##verb)
+#define FOR(verb)   OPTION_VERB(VERB_##verb)
 #define CREATING    (FOR(UP) | FOR(DEMO))
-#define ALL         (~0U)
 
 /* clang-format off */
 static const struct verb_row verbs[VERB_COUNT] = {
@@ -47,50 +41,50 @@ static const struct verb_row verbs[VERB_COUNT] = {
     [VERB_HELP] = { "help", "", "print this help" },
 };
 
-static const struct local_row rows[] = {
-    { { "--dir", OPTION_TEXT, FIELD(directory), "<path>", 0, 0,
-        "The cluster's directory (default: eir-cluster)." }, ALL },
-    { { "--timeout", OPTION_SECONDS, FIELD(timeout_ms), "<seconds>", 0, 0,
-        "How long to wait for anything (default: 60)." }, ALL },
-    { { "--shards", OPTION_NUMBER, FIELD(shards), "<count>", 1, 16384,
-        "up: shards (default: 3)." }, CREATING },
-    { { "--cluster-shards", OPTION_NUMBER, FIELD(shards), "", 1, 16384, NULL }, CREATING },
-    { { "--replicas", OPTION_NUMBER, FIELD(replicas), "<count>", 0, 1000,
-        "up: replicas per shard (default: 1)." }, CREATING },
-    { { "--cluster-replicas", OPTION_NUMBER, FIELD(replicas), "", 0, 1000, NULL }, CREATING },
-    { { "--port", OPTION_NUMBER, FIELD(port), "<port>", 0, LOCAL_PORT_MAX,
-        "up: the port of node 0 (default: 7000); 0 finds free ports." }, CREATING },
-    { { "-p", OPTION_NUMBER, FIELD(port), "", 0, LOCAL_PORT_MAX, NULL }, CREATING },
-    { { "--http-port", OPTION_NUMBER, FIELD(http_port), "<port>", 0, UINT16_MAX,
-        "up: the HTTP port of node 0; the others follow." }, CREATING },
-    { { "--option", OPTION_LIST, FIELD(server_options), "<name=value>", 0, 0,
-        "up: an option of every node; may be repeated." }, CREATING },
-    { { "--tls", OPTION_FLAG, FIELD(has_tls), NULL, 0, 0,
-        "up: encrypt everything, with certificates made for it." }, CREATING },
-    { { "--standalone", OPTION_FLAG, FIELD(is_standalone), NULL, 0, 0,
-        "up: one shard with 2 replicas, for clients that know no cluster." }, FOR(UP) },
-    { { "--proxy", OPTION_FLAG, FIELD(has_proxy), NULL, 0, 0,
-        "up: add proxy-port. announce: serve cluster clients there." }, FOR(UP) | FOR(ANNOUNCE) },
-    { { "--proxy-port", OPTION_NUMBER, FIELD(proxy_port), "<port>", 1, UINT16_MAX,
-        "up: --proxy, with this port for node 0; the others follow." }, FOR(UP) },
-    { { "--announce", OPTION_TEXT, FIELD(host), "<host>", 0, 0,
-        "up: send clients to this host, not to 127.0.0.1." }, FOR(UP) },
-    { { "--foreground", OPTION_FLAG, FIELD(is_foreground), NULL, 0, 0,
-        "up: stay, restart nodes that crash, and end all on SIGTERM." }, FOR(UP) },
-    { { "--server", OPTION_TEXT, FIELD(server), "<program>", 0, 0,
-        "up: the server (default: eir-server beside eir-cli, or in PATH)." }, CREATING },
-    { { "--form", OPTION_TEXT, FIELD(form), "<how>", 0, 0,
-        "up: form it by seeds, commands or valkey-cli (default: auto)." }, CREATING },
-    { { "--json", OPTION_FLAG, FIELD(is_json), NULL, 0, 0,
-        "Print JSON, with the address, role and id of each node." }, ALL },
-    { { "--check", OPTION_FLAG, FIELD(checks), NULL, 0, 0,
-        "status: exit with 1 unless all slots are served." }, FOR(STATUS) },
-    { { "--signal", OPTION_TEXT, FIELD(signal), "<name>", 0, 0,
-        "kill: the signal (default: KILL)." }, FOR(KILL) },
-    { { "--lines", OPTION_NUMBER, FIELD(lines), "<count>", INT64_MIN + 1, INT64_MAX,
-        "logs: how many lines (default: 40; 0: all)." }, FOR(LOGS) },
-    { { "--keys", OPTION_NUMBER, FIELD(keys), "<count>", 0, INT32_MAX,
-        "demo: keys to write first (default: 2000)." }, FOR(DEMO) },
+static const struct tool_option rows[] = {
+    { "--dir", OPTION_TEXT, FIELD(directory), "<path>", 0, 0,
+      "The cluster's directory (default: eir-cluster).", ALL_VERBS },
+    { "--timeout", OPTION_SECONDS, FIELD(timeout_ms), "<seconds>", 0, 0,
+      "How long to wait for anything (default: 60).", ALL_VERBS },
+    { "--shards", OPTION_NUMBER, FIELD(shards), "<count>", 1, 16384,
+      "up: shards (default: 3).", CREATING },
+    { "--cluster-shards", OPTION_NUMBER, FIELD(shards), "", 1, 16384, NULL, CREATING },
+    { "--replicas", OPTION_NUMBER, FIELD(replicas), "<count>", 0, 1000,
+      "up: replicas per shard (default: 1).", CREATING },
+    { "--cluster-replicas", OPTION_NUMBER, FIELD(replicas), "", 0, 1000, NULL, CREATING },
+    { "--port", OPTION_NUMBER, FIELD(port), "<port>", 0, LOCAL_PORT_MAX,
+      "up: the port of node 0 (default: 7000); 0 finds free ports.", CREATING },
+    { "-p", OPTION_NUMBER, FIELD(port), "", 0, LOCAL_PORT_MAX, NULL, CREATING },
+    { "--http-port", OPTION_NUMBER, FIELD(http_port), "<port>", 0, UINT16_MAX,
+      "up: the HTTP port of node 0; the others follow.", CREATING },
+    { "--option", OPTION_LIST, FIELD(server_options), "<name=value>", 0, 0,
+      "up: an option of every node; may be repeated.", CREATING },
+    { "--tls", OPTION_FLAG, FIELD(has_tls), NULL, 0, 0,
+      "up: encrypt everything, with certificates made for it.", CREATING },
+    { "--standalone", OPTION_FLAG, FIELD(is_standalone), NULL, 0, 0,
+      "up: one shard with 2 replicas, for clients that know no cluster.", FOR(UP) },
+    { "--proxy", OPTION_FLAG, FIELD(has_proxy), NULL, 0, 0,
+      "up: add proxy-port. announce: serve cluster clients there.", FOR(UP) | FOR(ANNOUNCE) },
+    { "--proxy-port", OPTION_NUMBER, FIELD(proxy_port), "<port>", 1, UINT16_MAX,
+      "up: --proxy, with this port for node 0; the others follow.", FOR(UP) },
+    { "--announce", OPTION_TEXT, FIELD(host), "<host>", 0, 0,
+      "up: send clients to this host, not to 127.0.0.1.", FOR(UP) },
+    { "--foreground", OPTION_FLAG, FIELD(is_foreground), NULL, 0, 0,
+      "up: stay, restart nodes that crash, and end all on SIGTERM.", FOR(UP) },
+    { "--server", OPTION_TEXT, FIELD(server), "<program>", 0, 0,
+      "up: the server (default: eir-server beside eir-cli, or in PATH).", CREATING },
+    { "--form", OPTION_TEXT, FIELD(form), "<how>", 0, 0,
+      "up: form it by seeds, commands or valkey-cli (default: auto).", CREATING },
+    { "--json", OPTION_FLAG, FIELD(is_json), NULL, 0, 0,
+      "Print JSON, with the address, role and id of each node.", ALL_VERBS },
+    { "--check", OPTION_FLAG, FIELD(checks), NULL, 0, 0,
+      "status: exit with 1 unless all slots are served.", FOR(STATUS) },
+    { "--signal", OPTION_TEXT, FIELD(signal), "<name>", 0, 0,
+      "kill: the signal (default: KILL).", FOR(KILL) },
+    { "--lines", OPTION_NUMBER, FIELD(lines), "<count>", INT64_MIN + 1, INT64_MAX,
+      "logs: how many lines (default: 40; 0: all).", FOR(LOGS) },
+    { "--keys", OPTION_NUMBER, FIELD(keys), "<count>", 0, INT32_MAX,
+      "demo: keys to write first (default: 2000).", FOR(DEMO) },
 };
 /* clang-format on */
 
@@ -99,7 +93,7 @@ static const struct tool_option_table table = { OPTION_ROWS(rows), .allows_equal
 void local_options_init(struct local_options *options)
 {
     *options = (struct local_options){ .verb = VERB_COUNT,
-                                       .directory = "eir-cluster",
+                                       .directory = LOCAL_DIRECTORY,
                                        .form = "auto",
                                        .signal = "KILL",
                                        .shards = -1,
@@ -108,6 +102,16 @@ void local_options_init(struct local_options *options)
                                        .lines = 40,
                                        .keys = 2000,
                                        .timeout_ms = 60000 };
+}
+
+void local_options_inherit(struct local_options *options, const struct given_options *general)
+{
+    for (size_t i = 0; i < general->count; i++) {
+        const struct tool_option *own =
+            option_table_find(&table, bytes_text(general->rows[i]->name));
+        /* Before --cluster, --tls is an option of the connection, which every verb takes. */
+        if (own != NULL && own->offset != FIELD(has_tls)) given_options_add(&options->given, own);
+    }
 }
 
 void local_options_fini(struct local_options *options)
@@ -128,7 +132,7 @@ void local_options_append_help(struct buffer *into)
               "After its HOST, announce takes pairs such as 7000=32771, or - to read\n"
               "the output of `docker port`; without them the ports keep their numbers.\n\n");
     for (size_t i = 0; i < COUNT_OF(rows); i++) {
-        const struct tool_option *option = &rows[i].option;
+        const struct tool_option *option = &rows[i];
         if (option->help != NULL)
             buffer_printf(into, "  %-12s %-12s %s\n", option->name,
                           option->argument != NULL ? option->argument : "", option->help);
@@ -161,7 +165,7 @@ static char *refuse_option(const struct local_options *options, const char *word
 {
     struct bytes name = bytes_of(word, strcspn(word, "="));
     struct guess guess = { .typed = name };
-    for (size_t i = 0; i < COUNT_OF(rows); i++) guess_offer(&guess, rows[i].option.name, NULL);
+    for (size_t i = 0; i < COUNT_OF(rows); i++) guess_offer(&guess, rows[i].name, NULL);
     char *fault = refuse_name("option", &guess);
     if (options->verb != VERB_UP || !bytes_starts_with(name, BYTES("--"))) return fault;
     char *hint = word_format("%s; for an option of the server write --option %.*s=VALUE", fault,
@@ -170,24 +174,23 @@ static char *refuse_option(const struct local_options *options, const char *word
     return hint;
 }
 
-/* Reads "--name", "--name value" or "--name=value" at argv[*at], and notes its row in `given`. */
-static char *take_option(struct local_options *options, size_t argc, char **argv, size_t *at,
-                         bool *given)
+/* Reads "--name", "--name value" or "--name=value" at argv[*at]. */
+static char *take_option(struct local_options *options, size_t argc, char **argv, size_t *at)
 {
-    struct option_match match = option_table_read(&table, options, argc - *at, argv + *at);
-    const struct local_row *row = match.row;
+    struct option_match match =
+        option_table_read(&table, options, &options->given, argc - *at, argv + *at);
+    const struct tool_option *row = match.row;
     if (row == NULL) return refuse_option(options, argv[*at]);
-    given[row - rows] = true;
     *at += (size_t)match.word_count - 1;
-    const char *name = row->option.name;
+    const char *name = row->name;
     switch (match.fault) {
     case OPTION_MISSING_VALUE: return word_format("%s needs a value", name);
     case OPTION_UNEXPECTED_VALUE: return word_format("%s takes no value", name);
     case OPTION_NOT_A_NUMBER: return word_format("%s needs a number, not '%s'", name, match.value);
     case OPTION_OUT_OF_RANGE:
-        return word_format("%s must be from %lld to %lld", name, (long long)row->option.low,
-                           (long long)row->option.high);
-    default: return store_custom(options, &row->option, match.value);
+        return word_format("%s must be from %lld to %lld", name, (long long)row->low,
+                           (long long)row->high);
+    default: return store_custom(options, row, match.value);
     }
 }
 
@@ -281,13 +284,12 @@ void server_option_print_password(struct bytes password, struct buffer *into)
     buffer_append_byte(into, '\n');
 }
 
-static char *complete(struct local_options *options, const bool *given)
+static char *complete(struct local_options *options)
 {
     if (options->verb == VERB_COUNT) return word_format("a verb is missing");
     const struct verb_row *verb = &verbs[options->verb];
-    for (size_t i = 0; i < COUNT_OF(rows); i++)
-        if (given[i] && (rows[i].verbs & 1U << options->verb) == 0)
-            return word_format("%s is no option of %s", rows[i].option.name, verb->name);
+    const char *refused = given_options_find_refused(&options->given, options->verb);
+    if (refused != NULL) return word_format(OPTION_REFUSED, refused, verb->name);
     if (verb->argument[0] != '\0' && options->argument == NULL)
         return word_format("%s needs a %s", verb->name, verb->argument);
     if (options->directory[0] == '\0') options->directory = ".";
@@ -309,7 +311,6 @@ static char *complete(struct local_options *options, const bool *given)
 
 char *local_options_read(struct local_options *options, size_t argc, char **argv)
 {
-    bool given[COUNT_OF(rows)] = { false };
     char *fault = NULL;
     /* --json is looked for first, so that a mistake before it is reported as JSON too. */
     for (size_t at = 0; at < argc && strcmp(argv[at], "--") != 0; at++)
@@ -325,7 +326,7 @@ char *local_options_read(struct local_options *options, size_t argc, char **argv
             break;
         }
         bool is_option = word[0] == '-' && word[1] != '\0' && (word[1] < '0' || word[1] > '9');
-        fault = is_option ? take_option(options, argc, argv, &at, given) : take_word(options, word);
+        fault = is_option ? take_option(options, argc, argv, &at) : take_word(options, word);
     }
-    return fault != NULL ? fault : complete(options, given);
+    return fault != NULL ? fault : complete(options);
 }

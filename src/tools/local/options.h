@@ -2,7 +2,10 @@
 #ifndef EIR_TOOLS_LOCAL_OPTIONS_H
 #define EIR_TOOLS_LOCAL_OPTIONS_H
 
+#include "tools/common/option_table.h"
 #include "tools/local/words.h"
+
+#define LOCAL_DIRECTORY "eir-cluster" /* the default of --dir */
 
 enum local_verb {
     VERB_UP,
@@ -50,9 +53,12 @@ struct local_options {
     bool is_foreground;
     bool is_json;
     bool checks;
+    struct given_options given;
 };
 
 void local_options_init(struct local_options *options);
+/* Counts the options before --cluster as given, so that a verb refuses them in either place. */
+void local_options_inherit(struct local_options *options, const struct given_options *general);
 void local_options_fini(struct local_options *options);
 /* Parses the command line. Returns NULL, or an error message that the caller owns. */
 char *local_options_read(struct local_options *options, size_t argc, char **argv);

@@ -2,6 +2,7 @@
 #include "tools/local/run.h"
 
 #include "base/memory.h"
+#include "os/environment.h"
 #include "os/terminal.h"
 #include "tools/local/internal.h"
 #include <stdio.h>
@@ -44,6 +45,38 @@ static const struct {
     [VERB_HELP] = { print_help, 0 },
 };
 
+/* `up` takes the password that a server would take from the environment, and its options override
+ * it. The nodes get it as an option, since a later verb may run in another environment. */
+static bool take_environment(struct local *local)
+{
+    struct word_list *options = &local->options.server_options;
+    struct buffer password = { 0 }, error = { 0 }, given = { 0 };
+    bool is_read = local->options.verb != VERB_UP || environment_password(&password, &error);
+    if (!is_read) local_fail(local, "%.*s", (int)error.size, error.data);
+    (void)server_options_find_password(options, &given);
+    if (password.size > 0 && given.size == 0)
+        words_adopt(options, word_format("requirepass=%.*s", (int)password.size, password.data));
+    environment_clear();
+    buffer_fini(&password);
+    buffer_fini(&error);
+    buffer_fini(&given);
+    return is_read;
+}
+
+/* -a is the client's password. Whoever gives it must not get a cluster that is open to all. */
+static bool check_password(struct local *local)
+{
+    enum local_verb verb = local->options.verb;
+    bool has_login = local->cli->shows_password || local->cli->asks_password;
+    if (!has_login || (verb != VERB_UP && verb != VERB_DEMO)) return true;
+    struct buffer password = { 0 };
+    (void)server_options_find_password(&local->options.server_options, &password);
+    bool has_password = password.size > 0;
+    buffer_fini(&password);
+    return has_password || local_fail(local, "the client's password does not protect the cluster; "
+                                             "set EIR_PASSWORD, or --option requirepass=PASSWORD");
+}
+
 static bool read_options(struct local *local)
 {
     const struct cli_options *cli = local->cli;
@@ -56,8 +89,9 @@ static bool read_options(struct local *local)
     options->shards = cli->cluster.shards;
     options->replicas = cli->cluster.replicas;
     if (cli->port != 6379) options->port = cli->port;
+    local_options_inherit(options, &cli->given);
     char *fault = local_options_read(options, cli->cluster.word_count, cli->cluster.words);
-    if (fault == NULL) return true;
+    if (fault == NULL) return take_environment(local) && check_password(local);
     local_fail(local, "%s; see `%s --help`", fault, local->command);
     memory_free(fault);
     return false;

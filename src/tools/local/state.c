@@ -1,7 +1,6 @@
 /* Parses and prints cluster.json, which describes a local cluster.
  *
- * The format extends that of tools/cluster in releases 0.1 and 0.2, so the old tool and eir-cli can
- * manage each other's clusters. Paths are written only for the old tool. eir-cli derives them from
+ * The nodes' paths are written only to recognize a copy of the directory. eir-cli derives them from
  * the cluster's directory, so that an edited file cannot make it remove anything else. */
 #include "tools/local/state.h"
 
@@ -164,6 +163,7 @@ static bool take_cluster_field(struct bytes *rest, struct bytes name, struct loc
     if (bytes_is_word(name, "nodes")) return take_nodes(rest, state);
     if (bytes_is_word(name, "standalone")) return take_flag(rest, &state->is_standalone);
     if (bytes_is_word(name, "proxy")) return take_flag(rest, &state->has_proxy);
+    if (bytes_is_word(name, "pins_database_0")) return take_flag(rest, &state->pins_database_0);
     if (bytes_is_word(name, "forming")) return take_flag(rest, &state->is_forming);
     if (bytes_is_word(name, "tls")) state->has_tls = true;
     if (!bytes_is_word(name, "form")) return json_skip_value(rest);
@@ -261,6 +261,7 @@ void local_state_print(const struct local_state *state, const char *directory, s
     append_with(into, "  'form': '@',\n", form_names[state->form]);
     append_with(into, "  'standalone': @,\n", state->is_standalone ? "true" : "false");
     if (state->has_proxy) append_with(into, "  'proxy': @,\n", "true");
+    if (state->pins_database_0) append_with(into, "  'pins_database_0': @,\n", "true");
     append_with(into, "  'forming': @,\n", state->is_forming ? "true" : "false");
     if (state->has_tls)
         append_with(into,

@@ -40,6 +40,9 @@ struct local_state {
     struct mapping mapping;
     bool is_standalone;
     bool has_proxy;
+    /* With a proxy, database 0 is pinned. It is split in a cluster that was created before release
+     * 0.7, whose keys would change their slots otherwise. */
+    bool pins_database_0;
     bool has_tls;
     bool is_forming; /* the command `up` has not yet finished forming the cluster */
     struct program supervisor;

@@ -75,6 +75,7 @@ static bool make_plan(struct local *local, size_t count, struct local_state *pla
                                   .form = local_form_find(bytes_text(options->form)),
                                   .is_standalone = options->is_standalone,
                                   .has_proxy = options->has_proxy,
+                                  .pins_database_0 = options->has_proxy,
                                   .has_tls = options->has_tls,
                                   .is_forming = true };
     if (options->is_foreground) plan->supervisor = program_self();
@@ -187,8 +188,6 @@ static void say_proxy_address(struct local *local)
     if (size > 0)
         local_say(local, "Address for any client: %s://%s/%.*s\n", scheme, address, size,
                   pinned.data);
-    if (size == 0 || pinned.data[0] != '0')
-        local_say(local, "Address for a cache on all shards: %s://%s/0\n", scheme, address);
     memory_free(address);
     if (info != NULL) resp_value_destroy(info);
 }

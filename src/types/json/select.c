@@ -147,7 +147,6 @@ struct operand {
     struct json_range selectors;
     bool is_scalar; /* the operand exists, and is no array or object */
     struct scalar scalar;
-    int64_t work; /* the cost of finding and reading this operand of a JSON path filter */
 };
 
 struct path_search {
@@ -158,7 +157,6 @@ struct path_search {
     struct json_values found; /* the matches of the path's current step */
     size_t found_max;
     int64_t work;
-    int64_t work_saved;
     unsigned test_count;
     struct operand *operand; /* borrowed; caches the operand of a filter's last comparison */
     bool is_in_union;
@@ -250,13 +248,11 @@ static void read_operand(struct path_search *search, struct json_range selectors
 {
     struct operand *operand = search->operand;
     struct json_value found = *value;
-    int64_t before = search->work;
     operand->of = value->text;
     operand->selectors = selectors;
     operand->is_scalar = follow(search, selectors, &found) && !json_is_container(&found) &&
                          goes_on(search, work_for(&found));
     if (operand->is_scalar) operand->scalar = scalar_of(&found);
-    operand->work = before - search->work;
 }
 
 /* Compares two JSON strings for a filter. Strings are in canonical form, so testing equality needs
@@ -277,10 +273,8 @@ static INLINED bool comparison_passes(struct path_search *search, uint32_t index
 {
     const struct json_test *test = &search->tests[index];
     const struct operand *operand = search->operand;
-    if (operand->of == value->text && operand->selectors.first == test->operand.first &&
-        operand->selectors.count == test->operand.count)
-        search->work_saved += operand->work;
-    else
+    if (operand->of != value->text || operand->selectors.first != test->operand.first ||
+        operand->selectors.count != test->operand.count)
         read_operand(search, test->operand, value);
     const struct scalar *a = &operand->scalar, *b = &search->constants[index];
     if (!operand->is_scalar) return false;
@@ -298,10 +292,7 @@ static INLINED bool passes(struct path_search *search, uint32_t index,
                            const struct json_value *value)
 {
     const struct json_test *test = &search->tests[index];
-    if (++search->test_count % TESTS_PER_WORK != 0)
-        search->work_saved++;
-    else if (!goes_on(search, 1))
-        return false;
+    if (++search->test_count % TESTS_PER_WORK == 0 && !goes_on(search, 1)) return false;
     if (test->kind != TEST_COMPARE) return other_passes(search, test, value);
     return comparison_passes(search, index, value);
 }
@@ -494,7 +485,6 @@ enum json_fault json_select(const struct json_document *document, const struct j
     memory_free(search.constants);
     selection->has_misfit_in_union = search.has_misfit_in_union;
     selection->work = work_max - search.work;
-    selection->work_saved = search.work_saved;
 
     for (size_t i = 0; i < search.found.count; i++) selection->size += search.found.items[i].size;
     if (selection->matches.items == NULL) {

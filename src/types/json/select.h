@@ -1,8 +1,7 @@
 /* Evaluating a JSON path and comparing values, within a work limit that depends on the document's
  * size.
  *
- * The counted work depends only on the document's text, never on how that is cut into runs. So a
- * primary can tell whether a write will stay within the limit on a replica of release 0.4. */
+ * The counted work depends only on the document's text, never on how that is cut into runs. */
 #ifndef EIR_TYPES_JSON_SELECT_H
 #define EIR_TYPES_JSON_SELECT_H
 
@@ -44,9 +43,6 @@ struct json_selection {
      * values, because of that value's type or length. */
     bool has_misfit_in_union;
     int64_t work; /* the units of work spent on evaluating the most recent JSON path */
-    /* An upper bound on the extra work that Eir 0.4 would need to evaluate the path. It serves to
-     * check that the path is within that release's work limit too. */
-    int64_t work_saved;
 };
 
 #define JSON_ANY_WORK INT64_MAX

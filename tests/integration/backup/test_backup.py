@@ -159,10 +159,6 @@ class Contents(BackupCase):
     def test_a_cluster_with_valkey_has_no_cut(self):
         self.check_mixed(eirtest.peer("valkey-server"))
 
-    @eirtest.needs_release(2)
-    def test_a_cluster_with_a_released_node_has_no_cut(self):
-        self.check_mixed(eirtest.released_server(2))
-
 
 class Failures(BackupCase):
     def test_a_failed_run_leaves_the_earlier_backup(self):
@@ -255,16 +251,6 @@ class Keeping(BackupCase):
         self.expect_whole(read_directory(os.path.join(self.path, names[3])))
         self.expect_whole(read_directory(os.path.join(self.path, "mine")))
         self.assertEqual(attempt(self.first, "-", "--cluster-keep", 1).status, 1)
-
-    def test_nothing_is_removed_after_half_the_keys_are_lost(self):
-        self.begin(shards=1)
-        self.keep(self.first, 1)
-        for number in range(30):
-            self.first.call("DEL", "key:%d" % number)
-        for count in 2, 3:
-            done = attempt(self.first, self.path, "--cluster-keep", 1)
-            self.assertEqual((done.status, b"fallen by half" in done.out), (1, True))
-            self.assertEqual(len(os.listdir(self.path)), count)
 
     def test_the_command_of_the_timer_works(self):
         self.begin(shards=1)

@@ -182,7 +182,7 @@ class Archives(TestCase):
 
         self.make("cd daily; rm *.rdb nodes.json backup.manifest")
         node.call("FLUSHALL")
-        self.assertEqual(backups.attempt(node, daily, "--cluster-keep", 9).status, 1)
+        backups.take(node, daily, "--cluster-keep", 9)
         newest = max(os.listdir(daily))
         for harm, why in (("true", "at most half"), ("rm f/%s/backup.manifest", "no manifest"),
                           ("rm f/%s/*", "no manifest")):

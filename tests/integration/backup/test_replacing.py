@@ -3,23 +3,14 @@ the tool did not write."""
 import gzip
 import os
 import pathlib
-import re
 import shutil
 import tempfile
 
 import backups
 import eirtest
-from backups import MANIFEST, attempt, read_directory, take
-from formats.rdb_files import crc64
+from backups import MANIFEST, attempt, edit_manifest, read_directory, take
 
 USERS = "--cluster-with-users"
-
-
-def edit_manifest(path, pattern, replacement):
-    manifest = pathlib.Path(path, MANIFEST)
-    text = re.sub(pattern, replacement, manifest.read_bytes())
-    text = text[:text.rindex(b"end ")]
-    manifest.write_bytes(text + b"end %016x\n" % crc64(text))
 
 
 def date_in_2096(path):

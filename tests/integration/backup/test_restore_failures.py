@@ -182,31 +182,6 @@ class StalledUpload(eirtest.TestCase):
         self.assertEqual(tool.returncode, 1)
 
 
-class Release3(FailureCase):
-    @eirtest.needs_release(3)
-    def test_its_servers_are_restored_into_unless_they_would_have_no_way_out(self):
-        program = eirtest.released_server(3)
-        node = self.start_server(program=program, maxmemory="100mb")
-        node.call("SET", "old", 1)
-        self.assertIn("cannot measure",
-                      eir("restore", node.address, self.path, "--cluster-flush", node.address))
-        self.assertEqual(node.call("DBSIZE"), KEYS)
-        node = self.start_server(program=program, rename_command=("FLUSHALL", ""))
-        self.assertIn("FLUSHALL", eir("restore", node.address, self.path, status=1))
-        self.assertFalse(is_closed(node))
-
-    def test_the_steps_of_its_tool_restore_and_evict_nothing(self):
-        node = self.start_server(maxmemory="100mb", maxmemory_policy="allkeys-lru")
-        with node.client() as tool:
-            restore_in_steps(tool, self.path, range(16384))
-            tool.call("CONFIG", "SET", "maxmemory", 1)
-            self.assertEqual(tool.call("DBSIZE"), KEYS)
-            tool.call("CONFIG", "SET", "maxmemory", "100mb")
-            tool.call("LOADBACKUP", "SEAL", 1)
-            tool.call("LOADBACKUP", "OPEN", 7)
-        self.assertEqual(node.call("DBSIZE"), KEYS)
-
-
 class Json(FailureCase):
     def test_every_failure_gives_one_document_with_its_reason(self):
         node, gone = self.start_server(), self.new_server().address

@@ -278,9 +278,9 @@ class Health(VotersCase):
         gone.start()
         self.wait_all(cluster.nodes, None, "ok")
 
-    @eirtest.needs_release(4)
-    def test_release_0_4_is_reported_on_and_gets_only_what_it_can_read(self):
-        programs = [eirtest.eir_server(), eirtest.released_server(4)]
+    @eirtest.needs_release
+    def test_the_last_release_is_reported_on_and_reads_our_reports(self):
+        programs = [eirtest.eir_server(), eirtest.released_server()]
         cluster = eirtest.Cluster(shards=1, replicas=1, form="commands", programs=programs,
                                   node_timeout_ms=3000)
         self._servers += cluster.nodes
@@ -307,10 +307,6 @@ class Health(VotersCase):
     @eirtest.needs_peer
     def test_the_check_finds_a_valkey_node_that_refuses(self):
         self.expect_check_without_the_command(eirtest.peer("valkey-server"))
-
-    @eirtest.needs_release(3)
-    def test_the_check_finds_a_node_of_an_earlier_release_that_refuses(self):
-        self.expect_check_without_the_command(eirtest.released_server(3))
 
 
 if __name__ == "__main__":

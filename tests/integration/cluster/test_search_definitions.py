@@ -138,6 +138,9 @@ class Commands(Case):
         define(owner)
         refuse("FT.ALIASDEL", "store")
         refuse("FT.DROPINDEX", "store", "DD")
+        strict.call("ACL", "SETUSER", "app", "~item:*", "-del")
+        with owner.client(user="app", password="any") as client:
+            self.assertRegex(str(client.ask("FT.DROPINDEX", "store", "DD")), "^NOPERM [^(]*$")
         check(cluster.nodes)
 
         strict.call("CONFIG", "SET", "min-replicas-to-write", 1)

@@ -1,9 +1,11 @@
 """Tests Bloom filters: against replies and files recorded from RedisBloom, their options, and that
 no item is lost on any way that data take."""
 import json
+import math
 import os
 import pathlib
 import shutil
+import struct
 import tempfile
 
 import backups
@@ -19,7 +21,14 @@ from resp_client import Client, encode
 DATA = pathlib.Path(eirtest.ROOT, "tests", "data", "bloom")
 CONTENTS = json.loads((DATA / "contents.json").read_text())
 FILTERS = {key: facts for key, facts in CONTENTS["databases"]["0"].items() if "contains" in facts}
-TOO_LARGE = "ERR operation exceeds bloom object memory limit"
+TOO_LARGE = "ERR operation exceeds bloom object memory limit. See bf.bloom-memory-usage-limit"
+
+# The recorded cases whose own key would miss its rate, so that Eir gives it another first capacity
+# or rate. Their replies hold for RedisBloom's key of this rate, capacity and expansion.
+RESIZED = {"full-005": (0.001, 3, 0), "full-006": (0.001, 3, 0), "reserve-006": (0.001, 10, 7),
+           "reserve-019": (1e-9, 1, 2), "insert-018": (0.0001, 2, 3), "scale-002": (0.001, 2, 1),
+           "scale-003": (0.001, 2, 1), "scale-004": (0.001, 1, 3), "bits-002": (0.1, 30, 2),
+           "bits-003": (0.2, 5, 1), "bits-004": (0.25, 40, 0)}
 
 # valkey-bloom's payload for a capacity of 4 with "apple" and "pear". It was made by hand, around a
 # bitmap from that module's hash library.
@@ -31,6 +40,16 @@ OF_VALKEY = bytes.fromhex(
 
 def sealed(body):
     return body + b"\x0b\x00" + rdb_files.crc64(body + b"\x0b\x00").to_bytes(8, "little")
+
+
+def made_by_redis(key, rate, capacity, expansion):
+    """The command that creates an empty key as RedisBloom would."""
+    rate /= 2 if expansion else 1
+    per_item = -math.log(rate) / 0.480453013918201
+    size = (int(capacity * per_item) + 63) // 64 * 8
+    return "BF.LOADCHUNK", key, 1, struct.pack(
+        "<QIIIQQQddIQB", 0, 1, 5 if expansion else 13, expansion or 2, size, 8 * size, 0, rate,
+        per_item, math.ceil(0.693147180559945 * per_item), capacity, 0)
 
 
 class Recorded(eirtest.TestCase):
@@ -45,14 +64,20 @@ class Recorded(eirtest.TestCase):
         server = self.start_server()
         head, *cases = map(json.loads, (DATA / "replies.jsonl").read_text().splitlines())
         self.assertGreater(len(cases), 100)
+        small = {"f": made_by_redis("f", 0.01, 4, 2), "full": made_by_redis("full", 0.001, 2, 0)}
+        setup = [small[words[1]] if words[0] == "BF.RESERVE" else words for words in head["setup"]]
         for case in cases:
             with self.subTest(case["id"]), Client(server.port, protocol=case["resp"]) as client:
-                client.pipeline(head["setup"])
-                for request, _ in case["steps"]:
+                client.pipeline(setup)
+                steps = case["steps"]
+                if case["id"] in RESIZED:
+                    client.call(*made_by_redis("k", *RESIZED[case["id"]]))
+                    steps = [step for step in steps if step[0][0] != "BF.RESERVE"]
+                for request, _ in steps:
                     client.send(*(word.encode("latin-1") for word in request))
                 client.send("QUIT")
                 self.assertEqual(client.read_until_closed().decode("latin-1"),
-                                 "".join(reply for _, reply in case["steps"]) + "+OK\r\n")
+                                 "".join(reply for _, reply in steps) + "+OK\r\n")
 
     def test_the_files_of_redis_load_whatever_the_options_say(self):
         for name, more in ("snapshot", {}), ("aof", CONTENTS["after_aof"]):
@@ -82,13 +107,21 @@ class Recorded(eirtest.TestCase):
         server = self.start_server(rdbcompression="no", **{
             "bf.module": "valkey-bloom", "bf.bloom-use-random-seed": "no"})
         server.call("RESTORE", "restored", 0, OF_VALKEY)
-        server.call("BF.INSERT", "new", "CAPACITY", 4, "ITEMS", "apple", "pear")
-        for key in "restored", "new":
-            self.assertEqual(server.call("DUMP", key), OF_VALKEY)
+        self.assertEqual(server.call("DUMP", "restored"), OF_VALKEY)
+
+    def test_the_commands_in_an_aof_make_the_keys_that_their_senders_had(self):
+        server = self.new_server(appendonly="yes", rdbcompression="no")
+        seed = OF_VALKEY[-48:-16]
+        pathlib.Path(server.folder, "appendonly.aof").write_bytes(
+            encode("BF.INSERT", "v", "CAPACITY", 4, "ERROR", 0.01, "TIGHTENING", 0.5, "SEED", seed,
+                   "EXPANSION", 2, "ITEMS", "apple", "pear") + encode("BF.RESERVE", "r", 1e-12, 2))
+        self.assertEqual(server.start().call("DUMP", "v"), OF_VALKEY)
+        self.assertEqual(server.call("BF.SCANDUMP", "r", 0)[1], made_by_redis("r", 1e-12, 2, 2)[3])
 
     def test_older_encodings_of_redis_load_or_are_named(self):
         server = self.start_server()
-        server.call("BF.INSERT", "k", "CAPACITY", 4, "ITEMS", "apple", "pear")
+        server.call(*made_by_redis("k", 0.01, 4, 2))
+        server.call("BF.MADD", "k", "apple", "pear")
         body = server.call("DUMP", "k")[:-10]
         # The id is followed by the count, the number of filters, the flags and the expansion.
         for encoding, head in (3, body[10:16]), (2, body[10:16]), (1, body[10:14]):
@@ -108,12 +141,12 @@ class Recorded(eirtest.TestCase):
 class Options(eirtest.TestCase):
     def test_each_module_has_its_own_defaults(self):
         server = self.start_server(bf_initial_size=7, bf_error_rate=0.9, bf_expansion_factor=0, **{
-            "bf.bloom-capacity": 9, "bf.bloom-fp-rate": 0.3, "bf.bloom-expansion": 5,
+            "bf.bloom-capacity": 900, "bf.bloom-fp-rate": 0.25, "bf.bloom-expansion": 5,
             "bf.bloom-tightening-ratio": 0.25})
         server.call("BF.ADD", "r", "a")
         server.call("CONFIG", "SET", "bf.module", "valkey-bloom")
         server.call("BF.ADD", "v", "a")
-        for key, wanted in ("r", [7, b"0.25", None]), ("v", [9, b"0.3", 5]):
+        for key, wanted in ("r", [7, b"0.25", None]), ("v", [900, b"0.09375", 5]):
             self.assertEqual([server.call("BF.INFO", key, field)
                               for field in ("CAPACITY", "ERROR", "EXPANSION")], wanted)
         self.assertEqual(server.call("BF.INFO", "v", "TIGHTENING"), b"0.25")
@@ -147,6 +180,13 @@ class Options(eirtest.TestCase):
                 self.assertEqual(str(client.ask("RESTORE", "k", 0, payload, "REPLACE")), TOO_LARGE)
             self.assertEqual(client.call("GET", "k"), b"old")
             self.assertEqual(client.call("RESTORE-ASKING", "k", 0, OF_VALKEY, "REPLACE"), "OK")
+
+    def test_by_default_a_filter_may_be_as_large_as_maxmemory_allows(self):
+        client = self.start_server().client()
+        self.assertEqual(client.call("BF.RESERVE", "large", 0.01, 10**8), "OK")
+        self.assertEqual(str(client.ask("BF.RESERVE", "larger", 0.01, 4 * 10**8)), TOO_LARGE)
+        client.call("CONFIG", "SET", "maxmemory", "1gb")
+        self.assertEqual(client.call("BF.RESERVE", "larger", 0.01, 4 * 10**8), "OK")
 
     def test_filters_count_as_memory_and_are_evicted(self):
         server = self.start_server(maxmemory="30mb", maxmemory_policy="allkeys-lru")

@@ -35,6 +35,8 @@ DIFFERENT = {
     "filter-029",  # unlike valkey-json, Eir returns a filter's matches in document order
     "get-021", "key-018",
 }
+# Cases in which Eir counts a negative index from the end, unlike valkey-json.
+FROM_THE_END = {"array-050", "array-051", "array-052", "array-074"}
 
 
 def payload(encoding, items):
@@ -75,11 +77,24 @@ class Commands(eirtest.TestCase):
             self.client.pipeline(setup)
             ours, theirs = self.replay(case), "".join(reply for _, reply in case["steps"])
             with self.subTest(case["id"], request=case["steps"][0][0]):
-                if case["id"] in DIFFERENT:
-                    self.assertIn("open", case)
+                if case["id"] in DIFFERENT | FROM_THE_END:
+                    self.assertTrue("open" in case or case["id"] in FROM_THE_END)
                     self.assertNotEqual(ours, theirs)
                 else:
                     self.assertEqual(ours, theirs)
+
+    def test_negative_bounds_count_from_the_end(self):
+        for start in range(-5, 5):
+            for stop in range(-5, 5):
+                self.client.pipeline([("DEL", "l"), ("RPUSH", "l", 1, 2, 3),
+                                      ("JSON.SET", "d", "$", "[1,2,3]")])
+                kept = list(map(int, self.client.call("LRANGE", "l", start, stop)))
+                self.assertEqual(self.client.call("JSON.ARRTRIM", "d", ".", start, stop), len(kept))
+                self.assertEqual(self.client.call("JSON.GET", "d"), text(kept))
+        self.client.call("JSON.SET", "d", "$", "[7,8,7,8,9]")
+        for words, index in ((7, -3), 2), ((7, -2), -1), ((7, -9), 0), ((8, 2, -2), -1), (
+                (7, 1, -2), 2), ((9, 0, -1), 4):
+            self.assertEqual(self.client.call("JSON.ARRINDEX", "d", ".", *words), index, words)
 
     def test_random_commands_agree_with_a_model(self):
         for seed in range(int(os.environ.get("JSON_SEEDS", 6))):
@@ -343,7 +358,7 @@ class Files(eirtest.TestCase):
 
 
 class WritesOfRedis(eirtest.TestCase):
-    """JSON.ARRTRIM 0 -1 keeps all elements in Redis, and none in Eir."""
+    """JSON.ARRTRIM 0 -1 keeps all elements in Redis, and none if valkey-json has sent it."""
     TRIM = encode("JSON.ARRTRIM", "d", "$", 0, -1)
 
     def follow(self, **options):

@@ -57,6 +57,25 @@ class OwnWrites(eirtest.TestCase):
         server.call("JSON." + verb, key, *words)
         return [b" ".join(command).decode() for command in logged(server)[before:]]
 
+    def test_a_trim_goes_with_absolute_indexes(self):
+        server = self.start_server(appendonly="yes")
+        self.assertEqual(self.sent_for(server, [1, 2, 3, 4, 5], "ARRTRIM", "$", -2, -1),
+                         ["jSoN.arrtrim d $ 3 4"])
+        self.assertEqual(self.sent_for(server, [1, 2], "ARRTRIM", ".", 0, -3),
+                         ["jSoN.arrtrim d . 1 0"])
+        self.assertEqual(self.sent_for(server, [ROWS[:90], ROWS[:50]], "ARRTRIM", "$[*]", -40, -1),
+                         ["MULTI", "jSoN.arrtrim d $[0] 50 89", "jSoN.arrtrim d $[1] 10 49",
+                          "EXEC"])
+
+    def test_a_replayed_trim_keeps_the_meaning_that_it_had_for_its_sender(self):
+        server = self.new_server(appendonly="yes")
+        with open(os.path.join(server.folder, "appendonly.aof"), "wb") as file:
+            for name in "jSoN", "JSON":
+                file.write(encode(name + ".set", name, "$", "[[1,2,3],[1,2,3]]")
+                           + encode(name + ".arrtrim", name, "$[0]", 0, -1)
+                           + encode(name + ".arrtrim", name, "$[1]", -1, 1))
+        self.assertEqual(server.start().call("JSON.MGET", "jSoN", "JSON", "."), [b"[[],[1,2]]"] * 2)
+
     def test_a_merge_goes_to_the_module_as_one_transaction(self):
         server = self.start_server(appendonly="yes", **MODULE)
         self.assertEqual(self.sent_for(server, ROWS, "MERGE", "$[2000]", '{"n":null,"x":1}'),
@@ -176,20 +195,6 @@ class ReplayedWrites(eirtest.TestCase):
                       ("a", "STRAPPEND", text("\0b")),
                       ({}, "MSET", "$.a", 1, "d", "$.b", 2)):
             self.assertIsNone(self.replay(*write), write)
-
-    @eirtest.needs_release(4)
-    def test_the_aof_of_a_replica_of_release_4_opens_with_such_writes(self):
-        primary, replica = self.follow(program=eirtest.released_server(4), appendonly="yes")
-        idle = {"master_link_status": "up", "aof_rewrite_in_progress": "0",
-                "aof_rewrite_scheduled": "0"}
-        wait_until(lambda: idle.items() <= replica.client().info().items())
-        primary.send(encode("JSON.SET", "d", "$", "{}") + encode("JSON.SET", "d", "$['a/b']", 1)
-                     + encode("JSON.MSET", "d", "$.c", 2, "d", "$.e", 3))
-        stored = b'{"a/b":1,"c":2,"e":3}'
-        wait_until(lambda: replica.call("JSON.GET", "d") == stored)
-        replica.stop()
-        replica.program = eirtest.eir_server()
-        self.assertEqual(replica.start().call("JSON.GET", "d"), stored)
 
     def test_the_module_does_not_get_a_merge_that_only_passes_through(self):
         primary, middle = self.follow(repl_diskless_sync_delay=0, **MODULE)

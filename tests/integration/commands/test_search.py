@@ -203,6 +203,27 @@ class Rights(eirtest.TestCase):
                         "FT.DROPINDEX i DD"):
             self.assertEqual(client.ask(*request.split()), "OK")
 
+    def test_a_drop_that_deletes_keys_needs_the_right_to_del(self):
+        self.server.call("HSET", "b:1", "n", 1)
+        for rules in (["-@keyspace"], ["-del"], ["-del", "(+del ~b:*)"],
+                      ["-del", "(+del %R~*)"], ["-del", "(+del ~* db=1)"]):
+            client = self.user("~*", *rules)
+            for request in "FT.DROPINDEX i DD", "FT.DROP every", "FT.DROP i":
+                self.assertFalse(self.may(client, request), (rules, request))
+            script = "return redis.call('FT.DROPINDEX', 'i', 'DD')"
+            self.assertIn("NOPERM", str(client.ask("EVAL", script, 0)))
+        self.assertEqual(as_map(self.server.call("ACL", "LOG", 1)[0])[b"object"], b"del")
+        self.assertEqual(client.call("FT.DROP", "all", "KEEPDOCS"), "OK")
+        self.assertEqual(self.server.call("DBSIZE"), 1)
+        client = self.user("~*", "-del", "(+del ~a:* ~b:*)")
+        self.assertEqual(client.call("FT.DROPINDEX", "i", "DD"), "OK")
+        self.assertEqual(self.server.call("DBSIZE"), 0)
+
+    def test_the_list_has_only_the_indexes_that_the_user_may_read(self):
+        for rules, wanted in ((["%R~*"], [b"all", b"i"]), (["~a:*", "~b:*"], [b"i"]),
+                              (["%W~*"], []), (["~i", "~a:*"], [])):
+            self.assertEqual(sorted(self.user(*rules).call("FT._LIST")), wanted, rules)
+
     def test_each_database_has_its_own_indexes(self):
         client = self.user("~*", "db=1")
         self.assertFalse(self.may(client, "FT._LIST"))
@@ -252,17 +273,22 @@ class OneShard(eirtest.TestCase):
     @eirtest.long
     def test_the_proxy_repeats_a_drop_that_a_failover_has_cut_short(self):
         direct, proxied = self.primary.client(), proxies.connect(self.replicas[0])
-        direct.call("EVAL", "for i = 1, 300000 do redis.call('HSET', 'k:{a}' .. i, 'n', i) end",
-                    1, "{a}")
-        direct.call("WAIT", 2, 0)
+        fill(direct, 12000)
         direct.call(*CREATE)
+        self.assertEqual(direct.call("WAIT", 2, 0), 2)
+        direct.call("CLIENT", "PAUSE", 600000, "WRITE")
         proxied.send("FT.DROPINDEX", "i", "DD")
         proxied.send("DBSIZE")
-        proxies.wait_blocked(self.primary)
-        direct.call("CLIENT", "PAUSE", 1000, "WRITE")
+        # A client that polls may miss the whole drop. So the primary itself lets it run for a
+        # few turns at a time, which delete some hundred keys at most.
+        step = [("CLIENT", "UNPAUSE"), *[("XREAD", "BLOCK", 1, "STREAMS", "s", "$")] * 2,
+                ("CLIENT", "PAUSE", 600000, "WRITE"), ("DBSIZE",)]
+        wait_until(lambda: direct.pipeline(step)[-1] < 12000)
+        self.assertGreater(direct.call("DBSIZE"), 0)
         self.replicas[1].call("CLUSTER", "FAILOVER")
+        wait_until(lambda: self.cluster.primary_of(0) is self.replicas[1])
+        direct.call("CLIENT", "UNPAUSE")
         self.assertEqual([proxied.read(), proxied.read()], ["OK", 0])
-        self.assertIs(self.cluster.primary_of(0), self.replicas[1])
 
     def test_a_synchronous_client_gets_its_replies_in_order(self):
         for node in self.cluster.nodes:

@@ -74,6 +74,15 @@ class Terms(eirtest.TestCase):
         client.call("FT.DROPINDEX", "i", "DD")
         self.assertEqual(sorted(client.call("KEYS", "*")), [b"k:1", b"k:6"])
 
+    def test_a_word_on_which_the_stemmer_fails_is_found_as_it_is_written(self):
+        word = "ίσαίσα"  # libstemmer 2.2 returns NULL for it
+        client = self.start_server().client()
+        client.call("FT.CREATE", "i", "LANGUAGE", "greek", "SCHEMA", "t", "TEXT")
+        client.pipeline([("HSET", "k:1", "t", word), ("HSET", "k:2", "t", word + " άνθρωποι")])
+        self.assertEqual((found(client, word), found(client, "άνθρωπος")), ("12", "2"))
+        client.call("DEL", "k:1")
+        self.assertEqual(found(client, word), "2")
+
     def test_explain_shows_a_circle_in_meters(self):
         client = self.start_server().client()
         client.call(*CREATE)

@@ -1,4 +1,4 @@
-"""Where the value of cluster-accept-loss comes from: commands, files, and earlier releases."""
+"""Where the value of cluster-accept-loss comes from: commands and files."""
 import pathlib
 
 import eirtest
@@ -50,56 +50,6 @@ class Changes(NamesCase):
         restart_all(cluster, "yes")
         self.settle(cluster)
         wait_policy(cluster, "auto")
-
-    def test_a_rewritten_file_has_auto_only_from_its_author(self):
-        for written, expected in ("yes", []), ("auto", [OPTION + " auto"]):
-            server = self.new_server(words=["{folder}/eir.conf", "--port", "{port}",
-                                            "--bind", "127.0.0.1", "--dir", "{folder}"])
-            path = pathlib.Path(server.folder, "eir.conf")
-            path.write_text("%s %s\n" % (OPTION, written))
-            server.start().call("CONFIG", "SET", OPTION, "auto")
-            server.call("CONFIG", "REWRITE")
-            self.assertEqual([line for line in path.read_text().splitlines() if OPTION in line],
-                             expected)
-
-
-@eirtest.needs_release(3)
-class Upgrade(voters.VotersCase):
-    def form_released(self, **options):
-        cluster = self.new_cluster(1, 3, **options)
-        for node in cluster.nodes:
-            node.program = eirtest.released_server(3)
-        return self.settle(cluster.start())
-
-    def roll(self, cluster, program):
-        for node in cluster.nodes:
-            node.stop()
-            node.program = program
-            node.start()
-            self.settle(cluster)
-
-    @eirtest.long
-    def test_the_default_becomes_auto(self):
-        cluster = self.form_released()
-        self.roll(cluster, eirtest.eir_server())
-        wait_policy(cluster, "auto")
-
-    def test_the_value_of_the_files_stays(self):
-        cluster = self.form_released(cluster_accept_loss="no")
-        self.roll(cluster, eirtest.eir_server())
-        wait_policy(cluster, "no")
-
-    @eirtest.long
-    def test_the_value_of_a_command_stays_and_auto_leaves_the_way_back_open(self):
-        cluster = self.form_released()
-        cluster.nodes[0].call("CONFIG", "SET", OPTION, "no")
-        self.roll(cluster, eirtest.eir_server())
-        wait_policy(cluster, "no")
-        cluster.nodes[0].call("CONFIG", "SET", OPTION, "auto")
-        self.roll(cluster, eirtest.released_server(3))
-        wait_policy(cluster, "no")
-        for node in cluster.nodes:
-            self.assertNotIn("does not know the option", node.log())
 
 
 if __name__ == "__main__":

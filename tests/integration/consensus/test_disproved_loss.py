@@ -65,10 +65,6 @@ class Disproof(voters.VotersCase):
         for node in cluster.nodes:
             self.assertFalse(is_reported(node.start()))
 
-    @eirtest.needs_release(4)
-    def test_it_ends_on_an_earlier_release_too(self):
-        self.expect_end(*self.give_up_two(eirtest.released_server(4)))
-
     def expect_kept(self, harm):
         _, primary, absent, successor = self.give_up_two()
         harm(primary)

@@ -41,8 +41,8 @@ class Partitions(voters.VotersCase):
 
     def test_a_crash_behind_stalled_links_loses_no_write_of_the_aof(self):
         # Use epoll, because a busy kernel may take seconds to close the sockets in a dead process's
-        # io_uring.
-        cluster = self.form_wired(1, 3, appendonly="yes", node_timeout_ms=600000,
+        # io_uring. A killed process also keeps its sockets until a running fsync has returned.
+        cluster = self.form_wired(1, 3, appendonly="yes", appendfsync="no", node_timeout_ms=600000,
                                   loop_backend="epoll")
         primary = cluster.primary_of(0)
         replicas = cluster.replicas_of(primary)

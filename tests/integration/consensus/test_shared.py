@@ -63,32 +63,25 @@ def samples(node):
 
 
 class Users(SharedCase):
-    @eirtest.needs_release(3)
-    def test_roles_are_shared_and_an_earlier_release_grants_nothing_for_them(self):
+    def test_roles_are_shared(self):
         def reads(node):
             return ask(node, "ACL", "DRYRUN", "app", "GET", "k") == "OK"
         path = os.path.join(self.new_server().folder, "users.acl")
         open(path, "w").close()
         cluster = self.share(cluster_share="users", aclfile=path)
-        first, second, old = cluster.nodes
+        first, second, third = cluster.nodes
         first.call("ACL", "SETROLE", "reader", "~*", "+get")
         second.call("ACL", "SETUSER", "app", "on", ">x", "role=reader")
         self.wait_everywhere(cluster, reads, True)
         self.expect_error(first, ["ACL", "DELROLE", "reader"], "is assigned")
         self.assertEqual(first.call("ACL", "DELUSER", "role reader"), 0)
 
-        old.program = eirtest.released_server(3)
-        self.restart(cluster, old)
-        wait_until(lambda: "switched off" in old.log())
-        self.assertFalse(admits(old, "app", "x"))
-        old.call("ACL", "SETUSER", "other", "on")
         first.call("ACL", "SETROLE", "reader", "-get", "+ping")
         wait_until(lambda: not reads(second))
-        old.program = eirtest.eir_server()
-        self.restart(cluster, old)
+        self.restart(cluster, third)
         self.wait_everywhere(cluster, lambda node: ask(node, "ACL", "DIGEST"),
                              first.call("ACL", "DIGEST"))
-        self.assertEqual(ask(old, "ACL", "DRYRUN", "app", "PING"), "OK")
+        self.assertEqual(ask(third, "ACL", "DRYRUN", "app", "PING"), "OK")
         first.call("ACL", "DELUSER", "app")
         self.assertEqual(second.call("ACL", "DELROLE", "reader", "none"), 1)
         self.wait_everywhere(cluster, lambda node: node.call("ACL", "ROLES"), [])
@@ -99,6 +92,26 @@ class Users(SharedCase):
         first.call("ACL", "SETUSER", "default", "role=kept")
         first.call("ACL", "LOAD")
         self.wait_everywhere(cluster, lambda node: node.call("ACL", "ROLES"), [b"kept"])
+
+    def test_an_open_default_user_does_not_cancel_a_nodes_password(self):
+        cluster = self.share()
+        member = cluster.nodes[2]
+        member.call("ACL", "SETUSER", "app")
+        member.stop()
+        member.environment = {"EIR_PASSWORD": "mine"}
+        self.assertIn("shared default user lets everybody in", self.refuse_to_start(member))
+        member.environment = {}
+        self.restart(cluster, member.start())
+
+        new = self.start_server(**{**member.options, "requirepass": "mine"})
+        wait_until(lambda: "keeps asking for its own" in new.log())
+        self.assertEqual(ask(new, "GET", "a").code, "NOAUTH")
+        with new.client(password="mine") as client:
+            self.assertIn(b"app", client.call("ACL", "USERS"))
+            wait_until(lambda: client.call("CONFIG", "SET", "requirepass", "mine"))
+        self.wait_everywhere(cluster, lambda node: ask(node, "PING") == "PONG", False)
+        member.environment = {"EIR_PASSWORD": "mine"}
+        self.assertTrue(admits(member.restart(), "default", "mine"))
 
     def test_a_password_changes_while_a_node_is_down_and_reaches_one_that_joins(self):
         cluster = self.share(user=[("app", "on", ">first", "+@all"), ("old", "on", ">x")])

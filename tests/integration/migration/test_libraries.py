@@ -69,10 +69,6 @@ class Libraries(eirtest.TestCase):
     def test_valkey_still_takes_the_slots(self):
         self.move_to(eirtest.peer("valkey-server"))
 
-    @eirtest.needs_release(2)
-    def test_an_earlier_release_still_takes_the_slots(self):
-        self.move_to(eirtest.released_server(2))
-
 
 if __name__ == "__main__":
     eirtest.main()

@@ -437,3 +437,16 @@ tests:
         exp_samples:
           - {labels: '{alertname="EirStandbyNoContact", job="a"}', value: 1}
           - {labels: '{alertname="EirStandbySwitchStuck", job="a"}', value: 1}
+
+  - name: an index has paused and another keeps rejecting keys, but not those that do so briefly
+    input_series:
+      - {series: 'eir_search_index_paused{job="a", db="db0", number="1"}', values: 1x40}
+      - {series: 'eir_search_index_paused{job="a", db="db0", index="brief"}', values: 0x37 1x3}
+      - {series: 'eir_search_index_failures_total{job="a", db="db0", index="bad"}', values: 0+1x40}
+      - {series: 'eir_search_index_failures_total{job="a", db="db0", index="once"}', values: 0x31 9x9}
+    promql_expr_test:
+      - eval_time: 40m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="EirIndexPaused", job="a", db="db0", number="1"}', value: 1}
+          - {labels: '{alertname="EirIndexRejectsKeys", job="a", db="db0", index="bad"}', value: 1}

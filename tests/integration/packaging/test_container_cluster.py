@@ -8,6 +8,7 @@ import json
 import os
 import shutil
 import signal
+import socket
 import subprocess
 import tempfile
 import unittest
@@ -21,7 +22,7 @@ from hosts.namespaces import Namespace
 from resp_client import ClusterClient
 
 USER = "daemon"  # the local user that stands in for "valkey", the container image's user
-PASSWORD = b"--hunter2 \"'\\x41 $a #\n\t\xc3\xa4\xff "
+PASSWORD = b"--hunter2 \"'\\x41 $a #\t\xc3\xa4\xff"
 # The container's start script. It prints its process id on the host, and waits until its network is
 # set up.
 CONTAINER = """read -r pid _ < /proc/self/stat
@@ -132,7 +133,7 @@ class Container(unittest.TestCase):
             said += line
             if "Ready to accept connections" in line:
                 break
-        self.assertTrue(self.is_healthy())
+        wait_until(self.is_healthy)
         with eirtest.Client(port) as client:
             self.assertEqual(client.ask("PING").code, "NOAUTH")
             client.call("AUTH", PASSWORD)
@@ -182,6 +183,63 @@ class Container(unittest.TestCase):
                                   timeout=60, check=False)
             self.assertEqual(done.returncode, 1)
             self.assertRegex(done.stderr, "cannot use EIR_PASSWORD_FILE .*" + why)
+
+    def test_a_shell_that_starts_the_server_keeps_the_password(self):
+        self.environment["EIR_PASSWORD"] = os.fsdecode(PASSWORD)
+        self.start("sh", "-c", "eir-server --port 7000 --set-proc-title no; exit",
+                   EIR_READY_SOCKET="eir")
+        self.expect_password(7000)
+
+    def test_a_server_is_healthy_only_while_it_is_ready(self):
+        def says(text):
+            done = self.execute("docker-healthcheck.sh")
+            return text in done.stdout and done.returncode == int(text != "ready\n")
+
+        def call(*words):
+            return self.execute("eir-cli", "-s", "socket", "-a", "a", *words).stdout
+        self.start("eir-server", "--port", "0", "--unixsocket", "socket", "--requirepass", "a")
+        wait_until(self.is_healthy)
+        self.assertEqual(call("CONFIG", "SET", "http-port", "7001"), "OK\n")
+        self.assertTrue(says("ready\n"))
+
+        # This primary answers, but never sends its data.
+        with socket.create_server(("10.0.0.1", 0)) as primary:
+            call("REPLICAOF", *map(str, primary.getsockname()))
+            with primary.accept()[0] as link:
+                link.sendall(b"+PONG\r\n")
+                wait_until(lambda: says("not ready: the replica has not finished its sync"))
+        call("REPLICAOF", "NO", "ONE")
+        wait_until(self.is_healthy)
+
+    def test_a_server_is_not_healthy_while_it_loads(self):
+        self.host.ip("link set lo up")
+        source = eirtest.Server(enable_debug_command="yes")
+        self.addCleanup(source.cleanup)
+        source.start().call("DEBUG", "POPULATE", 10000)
+        source.call("SAVE")
+        shutil.copy(source.folder + "/dump.rdb", self.data)
+        self.start("eir-server", "--key-load-delay", "100000")
+        wait_until(lambda: "being loaded" in self.execute("docker-healthcheck.sh").stdout)
+        self.assertFalse(self.is_healthy())
+
+    def test_a_server_stays_in_the_foreground(self):
+        self.start("eir-server", "--daemonize", "yes")
+        self.assertTrue(any("daemonize is ignored" in line for line in self.runtime.stdout))
+        wait_until(self.is_healthy)
+
+    def test_a_server_that_a_shell_has_yet_to_start_is_not_healthy(self):
+        self.start("sh", "-c", "echo; read -r _; exec eir-server")
+        self.runtime.stdout.readline()
+        self.assertFalse(self.is_healthy())
+
+    def test_nor_is_one_that_a_shell_will_start_by_the_entry_point(self):
+        self.start("sh", "-c", "echo; read -r _ && exec env A=b docker-entrypoint.sh eir-server\n")
+        self.runtime.stdout.readline()
+        self.assertFalse(self.is_healthy())
+
+    def test_the_cluster_does_not_drop_a_mounted_configuration(self):
+        self.start("cluster", EIR_CONFIG_FILE=eirtest.ROOT)
+        self.assertEqual(self.runtime.wait(60), 1)
 
     def test_another_command_is_healthy(self):
         self.start("sh", "-c", "echo; read -r _", "cluster")

@@ -34,7 +34,7 @@ class EntryPoint(unittest.TestCase):
         with open(SCRIPT, encoding="utf-8") as file:
             text = file.read()
         for before, after in (("user=valkey\n", "user=%s\n" % USER),
-                              ("=/usr/local/etc/valkey/", "=%s/" % self.settings)):
+                              ("-/usr/local/etc/valkey/", "-%s/" % self.settings)):
             self.assertEqual(text.count(before), 1)
             text = text.replace(before, after)
         self.script = self.write(self.programs, "docker-entrypoint.sh", text)
@@ -78,13 +78,19 @@ class EntryPoint(unittest.TestCase):
             self.assertEqual(self.called(*words, VALKEY_EXTRA_FLAGS=flags)[-4:],
                              ["<--save>", "<''>", "<--requirepass>", "<$HOME*`id`>"])
 
-    def test_a_configuration_in_its_place_counts_unless_the_command_says_more(self):
-        path = self.write(self.settings, "valkey.conf", "")
-        extra = {"VALKEY_EXTRA_FLAGS": "--port 1"}
-        for words in ([], ["valkey-server"]):
-            self.assertEqual(self.called(*words, **extra),
-                             ["valkey-server", "<%s>" % path, "<--port>", "<1>"])
-        self.assertEqual(self.called("--port", "2"), ["valkey-server", "<--port>", "<2>"])
+    def test_any_command_learns_the_place_of_the_configuration(self):
+        self.write(self.programs, "valkey-server", TELLS.replace('"$@"', '"$EIR_CONFIG_FILE"'))
+        for words in [], ["--save", ""], ["sh", "-c", "valkey-server"], ["env", "valkey-server"]:
+            self.assertEqual(self.called(*words)[1], "<%s/valkey.conf>" % self.settings)
+
+    @is_root
+    def test_a_question_a_dry_run_and_a_project_change_no_owner(self):
+        inside = self.write(self.data, "main.c", "")
+        for words in ["--version"], ["valkey-server", "-h"], ["my.conf", "--check-config"]:
+            self.start(*words)
+        os.mkdir(self.data + "/.git")
+        self.assertIn("is not writable", self.start()[3][0])
+        self.assertEqual([os.stat(path).st_uid for path in (self.data, inside)], [0, 0])
 
     def test_data_is_for_the_user_alone_unless_a_mask_is_set(self):
         self.assertEqual(self.start()[2], 0o077)

@@ -10,7 +10,7 @@ import urllib.request
 
 import eirtest
 from eirtest import wait_until
-from hosts.helm_chart import CHART, EVERYTHING, helm, new_pod, pods_of, render, selected
+from hosts.helm_chart import CHART, EVERYTHING, config_of, helm, new_pod, pods_of, render, selected
 
 PROXY = {"proxy": {"enabled": True, "splitDatabases": 0}, "pinnedDatabases": "1-15"}
 
@@ -76,7 +76,7 @@ class Templates(unittest.TestCase):
             secret = objects.pop("Secret/eir-secret-options")["data"]["secret.conf"]
             self.assertEqual(base64.b64decode(secret).decode(), name + " hunter2\n")
             self.assertNotIn("hunter2", json.dumps(objects))
-            self.assertIn("\ntimeout 5", objects["ConfigMap/eir"]["data"]["eir.conf"])
+            self.assertIn("\ntimeout 5", config_of(objects))
         pods = pods_of(objects)
         changed = pods_of(render(**EVERYTHING, config={name: "other", "timeout": 5}))
         for owner, pod in pods.items():
@@ -140,9 +140,15 @@ class Templates(unittest.TestCase):
         self.assertNotIn("proxy-announce", json.dumps(render(**PROXY)))
 
     def test_databases_stay_pinned_without_the_proxy(self):
-        config = render(pinnedDatabases=0)["ConfigMap/eir"]["data"]["eir.conf"]
+        config = config_of(render(pinnedDatabases=0))
         self.assertEqual(re.findall(r".*(?:proxy|pinned).*", config),
                          ["cluster-pinned-databases 0"])
+
+    def test_prometheus_logs_in_only_with_a_secret_of_its_own(self):
+        self.assertNotIn("basicAuth", self.full["ServiceMonitor/eir"]["spec"]["endpoints"][0])
+        monitor = render(serviceMonitor={"enabled": True, "loginSecret": "1"})["ServiceMonitor/eir"]
+        self.assertEqual(monitor["spec"]["endpoints"][0]["basicAuth"],
+                         {key: {"name": "1", "key": key} for key in ("username", "password")})
 
     def test_each_node_is_scraped_once(self):
         labels = self.full["ServiceMonitor/eir"]["spec"]["selector"]["matchLabels"]
@@ -153,10 +159,10 @@ class Templates(unittest.TestCase):
     def test_only_a_cache_accepts_a_loss(self):
         cache = render(persistence={"enabled": False})
         self.assertNotIn("volumeClaimTemplates", cache["StatefulSet/eir"]["spec"])
-        self.assertIn("cluster-accept-loss yes", cache["ConfigMap/eir"]["data"]["eir.conf"])
-        self.assertNotIn("cluster-accept-loss", self.usual["ConfigMap/eir"]["data"]["eir.conf"])
+        self.assertIn("cluster-accept-loss yes", config_of(cache))
+        self.assertNotIn("cluster-accept-loss", config_of(self.usual))
         for release in (cache, self.usual):
-            self.assertIn("activedefrag yes", release["ConfigMap/eir"]["data"]["eir.conf"])
+            self.assertIn("activedefrag yes", config_of(release))
 
     def test_wrong_values_are_refused_with_the_reason(self):
         for values, reason in (
@@ -280,15 +286,6 @@ class Start(eirtest.TestCase):
         node = new_pod(self, {**self.objects, "ConfigMap/eir": mistyped}, "a").start()
         self.assertEqual(node.client(password="a").call("CONFIG", "GET", "repl-backlog-size")[1],
                          b"20000000")
-
-    def test_a_pod_of_chart_0_1_starts_with_the_new_config_map(self):
-        objects = render(shards=1, config={"timeout": 77})
-        pod = pods_of(objects)["StatefulSet/eir"]
-        pod["metadata"]["annotations"]["eir/config"] = "it has no such file"
-        pod["spec"]["containers"][0]["env"].remove(
-            {"name": "CONFIG", "value": "/etc/eir-pod/eir.conf"})
-        node = new_pod(self, objects, "a").start()
-        self.assertEqual(node.client(password="a").call("CONFIG", "GET", "timeout")[1], b"77")
 
     def test_an_empty_password_is_refused(self):
         self.assertIn("password of the Secret is empty", self.refuse_to_start(self.pod("\n")))

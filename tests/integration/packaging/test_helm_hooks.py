@@ -22,13 +22,10 @@ class Hooks(JobsCase):
         self.assertIn("not checked", self.hook("verify", objects))
         self.assertIn("present numbers first", self.hook("check", objects, 1, SHRINKS="yes"))
 
-    def test_a_mistyped_option_is_refused_if_the_image_can_tell(self):
+    def test_a_mistyped_option_is_refused(self):
         mistyped = render(config={"timeot": 5})
         self.assertIn("timeot", self.hook("check", mistyped, 1))
         self.hook("check", render(config={"timeot": 5}, checks={"config": False}))
-        write_files(self.mounts, {"bin/eir-server": "#!/bin/sh\necho Usage of 0.3 >&2; exit 1"})
-        os.chmod(self.mounts + "/bin/eir-server", 0o755)
-        self.assertIn("cannot check", self.hook("check", mistyped))
 
     def test_options_are_checked_with_the_secret_and_tls_of_the_pods(self):
         self.hook("check", render(config={"cluster-share": "functions"}))
@@ -144,7 +141,7 @@ class Hooks(JobsCase):
         client.call("SET", "key", "old")
         self.hook("backup", objects)
         client.call("FLUSHALL")
-        self.hook("backup", objects, 1)
+        self.hook("backup", objects)
         self.assertIn("at most half the keys", self.hook("restore", objects, 1))
 
     def test_a_frozen_pod_is_given_up(self):

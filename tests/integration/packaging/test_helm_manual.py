@@ -20,6 +20,21 @@ class Manual(eirtest.TestCase):
         self.assertGreater(len(waits), 1)
         self.assertEqual([line for line in waits if " --timeout " not in line], [])
 
+    def test_every_command_names_the_version_as_all_releases_of_helm_take_it(self):
+        text = MANUAL + "".join(pathlib.Path(eirtest.ROOT, page).read_text("utf-8")
+                                for page in ("README.md", "docs/install.md"))
+        commands = re.findall(r"(?m)^helm (?:install|upgrade) .*", text)
+        self.assertGreater(len(commands), 3)
+        self.assertEqual([line for line in commands if " --version " not in line], [])
+        self.assertNotRegex(text, r"oci://\S+:VERSION")
+
+    def test_a_password_that_was_saved_on_windows_is_the_same(self):
+        objects = helm_chart.render(shards=1, replicas=0)
+        node = helm_chart.new_pod(self, objects, "\ufeffone\r\ntwo\r\n\r\n").start()
+        with node.client() as client:
+            self.assertEqual([client.ask("AUTH", word) == "OK" for word in ("one", "two", "\r")],
+                             [True, True, False])
+
     def test_the_pod_for_development_serves_any_client(self):
         values = re.search(r"\| one pod for development.* `(.*)` \|", MANUAL)[1]
         objects = helm_chart.objects_of(helm_chart.helm(["template", "eir", "--set", values], {}))

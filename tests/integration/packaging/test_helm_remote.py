@@ -315,11 +315,27 @@ class Jobs(JobsCase):
         self.assertEqual(len(list(pathlib.Path(self.mounts).glob("backup/eir/*/*.manifest"))), 2)
         self.assertIn("has keys", self.restore(name, "restore"))
         self.call(node, "FLUSHALL")
-        self.assertIn("fallen by half", self.job("backup", objects, "record"))
+        self.back_up(objects)
         self.assertEqual(len(os.listdir(self.stored)), 2)
         self.restore(name)
         self.assertEqual([self.call(node, "GET", key) for key in ("key", "newer")],
                          [self.value, b"1"])
+
+    def test_a_claim_keeps_flushed_keys_and_a_failed_removal_fails_the_job_after_the_upload(self):
+        objects = render(**SINGLE, backup={**example("backups"), "keep": 1})
+        node = self.start_with_a_value(objects)
+        self.back_up(objects)
+        claim = pathlib.Path(self.mounts, "backup", "eir")
+        whole, = claim.glob("2*")
+        self.call(node, "FLUSHALL")
+        for _ in range(2):
+            self.assertIn(whole.name + ": it has 1 key", self.job("backup", objects))
+        first, newest = sorted(claim.glob("2*"))
+        self.assertEqual(first, whole)
+        (newest / "nodes.json").unlink()
+        (newest / "nodes.json").mkdir()
+        self.assertIn("Cannot remove", self.job("backup", objects, "record"))
+        self.assertEqual(len(os.listdir(self.stored)), 4)
 
     def test_users_that_the_nodes_share_stay_as_they_are(self):
         objects = render(shards=2, replicas=0, backup=EXAMPLE)

@@ -6,7 +6,8 @@ import unittest
 
 import eirtest
 from eirtest import wait_until
-from hosts.helm_chart import JobsCase, helm, moved, new_pod, pods_of, render, selected, write_files
+from hosts.helm_chart import (JobsCase, config_of, helm, moved, new_pod, pods_of, render, selected,
+                              write_files)
 
 PASSWORD = "a \"b\" \\x41 'c' $d & #e"
 
@@ -26,8 +27,8 @@ class Templates(unittest.TestCase):
     def test_the_link_has_tls_if_this_site_has(self):
         for standby, has_tls in (({}, False), ({"secret": "a"}, True), ({"tls": True}, True),
                                  ({"secret": "a", "tls": False}, False)):
-            files = render(tls={"secret": "tls"}, standby=standby)["ConfigMap/eir"]["data"]
-            self.assertEqual("\nstandby-tls yes\n" in files["eir.conf"], has_tls, standby)
+            config = config_of(render(tls={"secret": "tls"}, standby=standby))
+            self.assertEqual("\nstandby-tls yes\n" in config, has_tls, standby)
 
     def test_only_nodes_get_the_password(self):
         self.assertNotIn("hunter2", json.dumps(render(standby={"password": "hunter2"})))

@@ -8,8 +8,8 @@ import tempfile
 import unittest
 
 import eirtest
-from hosts.helm_chart import (CHART, EVERYTHING, REQUIRED, environment_of, helm, objects_of,
-                              pods_of, render, selected, write_files, yaml)
+from hosts.helm_chart import (CHART, EVERYTHING, REQUIRED, config_of, environment_of, helm,
+                              objects_of, pods_of, render, selected, write_files, yaml)
 
 HERE = pathlib.Path(__file__).parent
 NODES = ("StatefulSet/eir", "StatefulSet/eir-witness")
@@ -122,7 +122,7 @@ class UsualValues(unittest.TestCase):
         self.assertIn("Service/no", objects)
         self.assertNotIn(False, [item["metadata"]["name"] for item in objects.values()])
         for line in "\ntls-auth-clients-user off\n", "\nunixsocketperm 770":
-            self.assertIn(line, objects["ConfigMap/no"]["data"]["eir.conf"])
+            self.assertIn(line, config_of(objects))
         claim, = objects["StatefulSet/no"]["spec"]["volumeClaimTemplates"]
         self.assertEqual(claim["spec"]["storageClassName"], "")
         pods = pods_of(objects_of(helm(["template", "eir", "--set", "image.tag=20260101"], {})))
@@ -147,16 +147,16 @@ class UsualValues(unittest.TestCase):
                              "sentinel-password %s\n" % wanted)
 
     def test_a_number_may_still_stand_for_a_text_that_is_no_password(self):
-        self.assertIn("\nhash-seed 42", render(
-            config={"hash-seed": 42})["ConfigMap/eir"]["data"]["eir.conf"])
+        self.assertIn("\nhash-seed 42", config_of(render(
+            config={"hash-seed": 42})))
 
     def test_a_number_that_helm_cannot_hold_is_refused(self):
         for text in ("config: {repl-backlog-ttl: 9223372036854775807}",
                      "config: {cluster-blacklist-ttl: -12345678901234567890}",
                      "pinnedDatabases: 12345678901234567890"):
             self.assertIn("in quotes", self.refusal_of(text))
-        self.assertIn("\nrepl-spill-limit 17179869184", render(
-            config={"repl-spill-limit": 2 ** 34})["ConfigMap/eir"]["data"]["eir.conf"])
+        self.assertIn("\nrepl-spill-limit 17179869184", config_of(render(
+            config={"repl-spill-limit": 2 ** 34})))
 
     def test_values_that_cannot_work_are_refused(self):
         for values, reason in (({"fullnameOverride": "abc-"}, "no name for a Service"),

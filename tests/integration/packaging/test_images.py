@@ -3,6 +3,9 @@ chooses the published ports.
 
 EIR_IMAGE names the OCI archive of a release (tests/packaging/release.sh). Without it, the test
 builds the slim image from the programs of this build, and uses the libraries of this machine."""
+import gzip
+import hashlib
+import json
 import os
 import shutil
 import socket
@@ -153,6 +156,49 @@ class Image(unittest.TestCase):
                 self.assertEqual(client.call("INCR", "starts"), 1 + len(words) // 2)
             self.assertEqual(self.container.execute("valkey-cli", "PING"), "PONG\n")
             self.assertEqual(self.container.stop(), 0)
+
+    def is_healthy(self):
+        """Raises an error unless the image's own health check passes."""
+        return self.container.execute(*self.container.image["Healthcheck"]["Test"][1:])
+
+    def test_the_health_check_knows_a_server_and_the_cluster(self):
+        for words in (["--port", "7777", "--http-port", "0", "--daemonize", "yes"],
+                      ["cluster", "--shards=1"]):
+            self.container.start(*words, EIR_PASSWORD="secret")
+            self.container.await_log("Ready to accept connections")
+            eirtest.wait_until(self.is_healthy)
+            self.assertEqual(self.container.stop(), 0)
+
+    def test_a_mounted_configuration_is_read_beside_options(self):
+        path = self.container.root + "/usr/local/etc/valkey/valkey.conf"
+        os.makedirs(path)
+        self.container.start()
+        self.assertEqual(self.container.process.wait(60), 1)
+        self.assertIn("Is a directory", self.container.log())
+        os.rmdir(path)
+        with open(path, "w", encoding="utf-8") as file:
+            file.write("requirepass secret\n")
+        self.container.start("--maxmemory", "100mb")
+        self.container.await_log("Ready to accept connections")
+        with eirtest.Client(containers.publish(self, 6379)) as client:
+            self.assertEqual(client.ask("PING").code, "NOAUTH")
+
+    def test_the_archive_lists_its_image_for_docker_load(self):
+        with tarfile.open(self.archive) as archive:
+            archive.extractall(self.folder + "/layout")
+        again = self.folder + "/again"
+        with open(again, "wb") as file:
+            subprocess.run(["python3", eirtest.ROOT + "/tools/image_archive.py",
+                            self.folder + "/layout", "eir:1"], stdout=file, check=True)
+        for path in self.archive, again:
+            with tarfile.open(path) as archive:
+                listed, = json.load(archive.extractfile("manifest.json"))
+                config = json.load(archive.extractfile(listed["Config"]))
+                layers = [gzip.open(archive.extractfile(name)).read() for name in listed["Layers"]]
+            self.assertRegex(listed["RepoTags"][0], "^eir:")
+            self.assertEqual(config["rootfs"]["diff_ids"],
+                             ["sha256:" + hashlib.sha256(layer).hexdigest() for layer in layers])
+        self.assertEqual(config["config"]["Healthcheck"]["Test"], ["CMD", "docker-healthcheck.sh"])
 
     def test_mistakes_are_named(self):
         for words, variables, said in (

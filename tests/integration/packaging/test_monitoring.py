@@ -132,7 +132,8 @@ class RealNodes(PagesCase):
         """Takes a backup and runs commands, so that each panel of the dashboard has data."""
         backups.take(self.primary, os.path.join(self.new_server().folder, "backup"))
         with self.primary.client() as client:
-            for words in ("SET k v", "GET k", "LPUSH k v", "BLPOP empty 0.01", "DEBUG SLEEP 0.02"):
+            for words in ("SET k v", "GET k", "LPUSH k v", "BLPOP empty 0.01", "DEBUG SLEEP 0.02",
+                          "FT.CREATE i SCHEMA n NUMERIC"):
                 client.ask(*words.split())
 
     def ask_panel(self, query, job, namespace):

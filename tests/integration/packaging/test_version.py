@@ -29,7 +29,7 @@ VERSION = re.search(r"^project\('eir', 'c',\n  version: '(\d+\.\d+\.\d+)',",
 
 class Version(eirtest.TestCase):
     def test_it_differs_from_what_earlier_releases_report(self):
-        self.assertGreaterEqual([int(part) for part in VERSION.split(".")], [0, 6, 0])
+        self.assertGreaterEqual([int(part) for part in VERSION.split(".")], [0, 7, 0])
 
     def test_no_source_or_packaging_file_repeats_it(self):
         # Ignore the version of lua-cmsgpack that Eir shows to Lua scripts: it may equal Eir's own.
@@ -41,9 +41,20 @@ class Version(eirtest.TestCase):
         self.assertEqual([path for path in paths if literal.search(read(path))], [])
 
     def test_every_program_prints_it(self):
-        self.assertIn(" v=%s " % VERSION, output(eirtest.eir_server(), "--version"))
+        self.assertIn(" eir_version=%s " % VERSION, output(eirtest.eir_server(), "--version"))
         for name, program in TOOLS.items():
             self.assertEqual(output(program(), "--version"), "%s %s\n" % (name, VERSION))
+
+    def test_scripts_for_valkey_and_redis_read_the_version_that_info_reports(self):
+        server = self.start_server()
+        compatible = server.client().info("server")["valkey_version"]
+        self.assertIn(" v=%s " % compatible, output(eirtest.eir_server(), "-v"))
+        for name, program in (("redis-server", eirtest.eir_server), ("redis-cli", eirtest.eir_cli),
+                              ("valkey-benchmark", eirtest.eir_benchmark)):
+            link = os.path.join(server.folder, name)
+            os.symlink(program(), link)
+            line = output(link, "--version")
+            self.assertEqual(re.findall(r"\d+\.\d+\.\d+", line)[:2], [compatible, VERSION])
 
     def test_the_manual_pages_show_it(self):
         generator = os.path.join(eirtest.ROOT, "packaging", "manual", "manual.py")

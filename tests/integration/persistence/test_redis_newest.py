@@ -130,15 +130,12 @@ class Redis810(Files):
             self.assertIn("unknown command", str(client.ask("LMOVEM", "a", "b", "LEFT", "LEFT")))
 
     def start_older_replicas(self, primary):
-        programs = eirtest.peer("valkey-server"), eirtest.released_server(5)
-        replicas = [self.start_server(program=program, replicaof=("127.0.0.1", primary.port))
-                    for program in programs]
+        replicas = [self.start_peer(replicaof=("127.0.0.1", primary.port))]
         for replica in replicas:
             wait_until(lambda: replica.client().info("replication")["master_link_status"] == "up")
         return replicas
 
     @eirtest.needs_peer
-    @eirtest.needs_release(5)
     def test_older_replicas_get_a_clients_payload_in_their_format(self):
         primary = self.start_server(repl_diskless_sync_delay=0)
         replicas = self.start_older_replicas(primary)
@@ -146,10 +143,9 @@ class Redis810(Files):
             primary.call("RESTORE", key, 0, inline_hash(fields))
         for replica in replicas:
             wait_until(lambda: contents(replica) == IMPORTED)
-        self.assertEqual(primary.client().info("stats")["sync_full"], "2")
+        self.assertEqual(primary.client().info("stats")["sync_full"], "1")
 
     @eirtest.needs_peer
-    @eirtest.needs_release(5)
     def test_older_replicas_never_get_the_writes_of_redis(self):
         primary, heir = self.follow(SNAPSHOT)
         primary.sync_in_full()
@@ -167,13 +163,25 @@ class Unreadable(Files):
     # The padding puts the checksum beyond the first slice that any of the programs reads.
     PADDING = string(b"padding", b"\xff" * 1100000)
     CASES = (("unknown in version 17, and no option skips it",
-              snapshot(string(b"k"), b"\x21" + text(b"j"), magic=b"REDIS0017")),
+              snapshot(string(b"k"), b"\x25" + text(b"j"), magic=b"REDIS0017")),
+             ("Redis 8.12's sets with expiring members (SEXPIRE), type or opcode 34",
+              snapshot(string(b"k"), b"\x22" + text(b"j"), magic=b"REDIS0017")),
+             ("Redis 8.12's keys that are never evicted",
+              snapshot(b"\xf1", string(b"k"), magic=b"REDIS0017")),
              ("unknown in version 82, and no option skips it",
               snapshot(string(b"k"), b"\xf2", magic=b"VALKEY082")),
              ("path hash", snapshot(string(b"k"), b"\x17" + text(b"j"), magic=b"VALKEY081")),
              ("unexpected end", snapshot(string(b"k"), b"\x00" + text(b"j") + b"\x3f")),
              ("unknown template", snapshot(string(b"k"), packed_hash(b"j", 1, 1), PADDING,
                                            magic=MAGIC)))
+
+    def test_a_later_file_with_an_array_is_said_to_need_both_options(self):
+        data = snapshot(string(b"k"), b"\x1c" + text(b"a") + b"\0\0", magic=b"REDIS0017")
+        server = self.on_snapshot(data, rdb_version_check="relaxed", skip_unsupported_keys="yes")
+        self.assertRegex(self.check("--json", status=1)["obstacle"],
+                         "'rdb-version-check relaxed'.*'skip-unsupported-keys yes'")
+        server.start()
+        self.assertEqual(server.call("KEYS", "*"), [b"k"])
 
     def test_no_repair_is_offered_or_made_if_the_checksum_is_right(self):
         target = self.start_server(rdb_version_check="relaxed")

@@ -128,21 +128,17 @@ class Payloads(Samples):
         self.logs(server, "Dropped 3 idempotency records", "empty name: 3 in all")
 
     @eirtest.needs_peer
-    @eirtest.needs_release(1, 2)
-    def test_valkey_and_the_releases_follow(self):
+    @eirtest.needs_release
+    def test_valkey_and_the_last_release_follow(self):
         primary = self.start_server(repl_diskless_sync_delay=0)
-        programs = [eirtest.peer("valkey-server"), eirtest.released_server(1),
-                    eirtest.released_server(2)]
+        programs = [eirtest.peer("valkey-server"), eirtest.released_server()]
         replicas = [self.start_server(program=program, replicaof=("127.0.0.1", primary.port))
                     for program in programs]
         eirtest.wait_replicated(primary, len(replicas))
         self.restore(primary, "8.8")
         eirtest.wait_replicated(primary, len(replicas))
         wanted = recorded("8.8")["contents"]
-        self.assertEqual([contents(replica) for replica in replicas],
-                         # The replica that runs Eir 0.1 gets no libraries, because that release
-                         # lacks FUNCTION.
-                         [wanted, {**wanted, "libraries": []}, wanted])
+        self.assertEqual([contents(replica) for replica in replicas], [wanted, wanted])
         self.assertEqual(primary.client().info("stats")["sync_full"], str(len(replicas)))
 
     def test_only_a_primary_may_leave_out_the_checksum(self):

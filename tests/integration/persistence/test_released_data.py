@@ -383,13 +383,6 @@ class FailedPrimary(eirtest.TestCase):
         primary.start(wait=False)
         eirtest.wait_until(lambda: "has crashed while it loaded its files" in replica.log(), 20)
 
-    @eirtest.needs_release(4)
-    def test_the_fourth_release_starts_on_these_files(self):
-        nodes = self.open_sample(program=eirtest.released_server(4))
-        for node in nodes:
-            node.start()
-        self.assertEqual(voters.wait_writer(nodes).call("DBSIZE"), 1001)
-
 
 if __name__ == "__main__":
     eirtest.main()

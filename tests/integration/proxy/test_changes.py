@@ -140,7 +140,8 @@ class Lost(Case):
                          ({"MASTERDOWN"}, ["PONG", 1]))
         replies = cache.pipeline([("GET", KEY), ("INCR", KEYS[2]), ("DEL", *KEYS), ("DBSIZE",)])
         self.assertEqual(replies[1], 1)
-        self.assertEqual(["may have run" in str(reply) for reply in replies], [0, 0, 1, 0])
+        self.assertEqual([getattr(reply, "code", None) for reply in replies],
+                         ["MASTERDOWN", None, "PARTIAL", "MASTERDOWN"])
         self.assertIn("name=", client.text("CLIENT", "LIST"))
         last.kill()
         self.assertEqual(client.read_until_closed(), b"")

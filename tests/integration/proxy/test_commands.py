@@ -93,7 +93,7 @@ class Commands(eirtest.TestCase):
                          "CROSSSLOT")
         for request in ("FLUSHDB",), ("FLUSHALL",):
             self.assert_error(client.ask(*request), "proxy-split-databases")
-        for request in ("SELECT", 1), ("DBSIZE",), ("SUBSCRIBE", "c"), ("MONITOR",):
+        for request in ("DBSIZE",), ("SUBSCRIBE", "c"), ("MONITOR",):
             replies = client.pipeline([("MULTI",), ("SET", first, 1), request, ("EXEC",)])
             self.assertEqual([reply.code for reply in replies[2:]], ["ERR", "EXECABORT"], request)
         self.assertEqual(client.call("DBSIZE"), 0)

@@ -199,10 +199,6 @@ class Outages(GatherCase):
     def test_a_primary_of_valkey_is_not_left_out(self):
         self.check_foreign_primary(eirtest.peer("valkey-server"))
 
-    @eirtest.needs_release(5)
-    def test_a_primary_of_release_5_is_not_left_out(self):
-        self.check_foreign_primary(eirtest.released_server(5))
-
 
 class Trust(GatherCase, encrypted.EncryptedCase):
     def test_each_shard_checks_its_own_user(self):

@@ -170,7 +170,7 @@ class Replicas(eirtest.TestCase):
         wait_until(lambda: digest(last) == digest(primary))
 
     @eirtest.needs_peer
-    @eirtest.needs_release(1)
+    @eirtest.needs_release
     def test_older_servers_get_what_they_can_read(self):
         for diskless in ("yes", "no"):
             primary = self.start_server(repl_compression="yes", rdbcompression="lz4",

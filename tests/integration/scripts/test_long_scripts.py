@@ -68,6 +68,17 @@ class Meanwhile(Case):
         self.assertEqual(error_of(caller.read()), KILLED + " script: on @user_script:1.")
         self.assertEqual(server.log().count("Slow script detected"), 1)
 
+    def test_time_stands_still_until_the_threshold_and_keys_never_expire(self):
+        script = """
+            local function now() local t = redis.call('time') return t[1] * 1e6 + t[2] end
+            redis.call('set', 'k', 1, 'px', 1)
+            local start, later = now(), nil
+            repeat later = now() until later ~= start
+            return {later - start, redis.call('exists', 'k')}"""
+        passed_us, exists = self.start_server(busy_reply_threshold=50).call("EVAL", script, 0)
+        self.assertGreaterEqual(passed_us, 50_000)
+        self.assertEqual(exists, 1)
+
     def test_pipelines_and_transactions_keep_their_order_and_their_bytes(self):
         server = self.start_server()
         caller = server.client()

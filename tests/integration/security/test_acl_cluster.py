@@ -218,7 +218,7 @@ class Guarded(eirtest.Server):
         return super().client(**{"password": "shared", **options})
 
 
-@eirtest.needs_release(1)
+@eirtest.needs_release
 class Upgrade(Case):
     def roll(self, cluster, writer, **options):
         """Restarts all nodes one by one: as the current build if `options` are given, otherwise as
@@ -245,7 +245,7 @@ class Upgrade(Case):
                                          user or "default"))
         cluster.wait_ok()
 
-    def test_from_the_first_release_to_users_and_back_no_client_sees_an_error(self):
+    def test_from_the_last_release_to_users_and_back_no_client_sees_an_error(self):
         cluster = eirtest.Cluster(programs=[eirtest.released_server()], requirepass="shared",
                                   primaryauth="shared")
         self._servers += cluster.nodes

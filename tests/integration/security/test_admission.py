@@ -279,15 +279,7 @@ class Members(eirtest.TestCase):
             wait_until(lambda member=member: "is not admitted" in member.log())
 
     def test_no_slot_moves_to_a_member_without_a_password(self):
-        self.expect_no_move(eirtest.eir_server())
-
-    @eirtest.needs_release(3)
-    def test_no_slot_moves_to_such_a_member_of_an_earlier_release(self):
-        self.expect_no_move(eirtest.released_server(3))
-
-    def expect_no_move(self, program):
-        cluster = self.start_cluster(shards=2, replicas=0, form="commands",
-                                     programs=[eirtest.eir_server(), program])
+        cluster = self.start_cluster(shards=2, replicas=0, form="commands")
         source, target = cluster.nodes
         source.require(PASSWORD).call("SET", voters.KEY, SECRET_VALUE)
         source.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", target.id)
@@ -305,6 +297,54 @@ class Members(eirtest.TestCase):
         for node in *self.cluster.nodes, valkey:
             wait_until(lambda node=node: len(node.call("CLUSTER", "LINKS")) == 6)
         self.assertGreater(unauthenticated(self.primary), 0)
+
+
+@eirtest.needs_peer
+class BuiltByHand(eirtest.TestCase):
+    def start_node(self):
+        return self.start_server(cluster_enabled="yes").require(PASSWORD)
+
+    def start_valkey(self):
+        return self.start_server(program=eirtest.peer("valkey-server"), cluster_enabled="yes")
+
+    def meet(self, caller, called):
+        caller.call("CLUSTER", "MEET", "127.0.0.1", called.port)
+
+    def wait_linked(self, *nodes):
+        for node in nodes:
+            wait_until(lambda node=node: len(node.call("CLUSTER", "LINKS")) == 2 * len(nodes) - 2
+                       and b"handshake" not in node.call("CLUSTER", "NODES"))
+
+    def expect_refusal(self, valkey, member):
+        known = voters.info(member)["cluster_known_nodes"]
+        self.meet(valkey, member)
+        wait_until(lambda: "may not join" in member.log())
+        self.assertEqual(voters.info(member)["cluster_known_nodes"], known)
+
+    def test_valkey_needs_an_invitation_once_all_members_have_proved_the_password(self):
+        first, second, valkey = self.start_node(), self.start_node(), self.start_valkey()
+        self.meet(first, second)
+        self.wait_linked(first, second)
+        self.expect_refusal(valkey, first)
+        self.meet(first, valkey)
+        self.wait_linked(first, second, valkey)
+
+    def test_a_single_node_that_serves_all_slots_is_closed_too(self):
+        node = self.start_node()
+        node.call("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        self.expect_refusal(self.start_valkey(), node)
+
+    def test_a_cluster_is_open_from_valkeys_first_meet_until_its_last_node_stops(self):
+        node, first, second = self.start_node(), self.start_valkey(), self.start_valkey()
+        self.meet(first, node)
+        self.wait_linked(node, first)
+        self.meet(second, node)
+        self.wait_linked(node, first, second)
+        self.assertNotIn("may not join", node.log())
+        for valkey in first, second:
+            valkey.stop()
+        wait_until(lambda: node.call("CLUSTER", "NODES").count(b"disconnected") == 2)
+        self.expect_refusal(self.start_valkey(), node)
 
 
 if __name__ == "__main__":

@@ -68,6 +68,15 @@ class Secret(ClusterCase):
         left.call("CONFIG", "SET", "cluster-secret", "new")
         cluster.wait_ok()
 
+    def test_a_second_value_from_another_file_of_windows_is_accepted(self):
+        path = os.path.join(self.folder, "secret")
+        with open(path, "wb") as file:
+            file.write(b"\xef\xbb\xbfold\r\n\xef\xbb\xbfnew\r\n\xef\xbb\xbf\r\n")
+        first = self.start_server(cluster_enabled="yes", cluster_secret_file=path)
+        second = self.start_server(cluster_enabled="yes", cluster_secret=("new", "old"))
+        second.call("CLUSTER", "MEET", "127.0.0.1", first.port)
+        wait_until(lambda: second.id.encode() in first.call("CLUSTER", "NODES"))
+
     def test_no_change_of_permissions_cuts_replication(self):
         cluster = self.start_cluster(cluster_secret="sesame")
         primary = cluster.primary_of(0)
@@ -81,9 +90,8 @@ class Secret(ClusterCase):
         self.assertEqual(primary.client().ask("AUTH", "cluster member", "0" * 80).code, "WRONGPASS")
 
     @eirtest.needs_peer
-    @eirtest.needs_release(1)
     def test_others_stay_members_while_it_is_not_required(self):
-        programs = [eirtest.eir_server(), eirtest.peer("valkey-server"), eirtest.released_server()]
+        programs = [eirtest.eir_server(), *[eirtest.peer("valkey-server")] * 2]
         cluster = self.start_cluster(form="commands", programs=programs, repl_diskless_sync_delay=0)
         counters, ours = self.begin_counting(cluster), cluster.nodes[::3]
         for node in ours:

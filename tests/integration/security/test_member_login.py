@@ -133,10 +133,6 @@ class Members(eirtest.TestCase):
     def test_a_valkey_primary_needs_primaryauth(self):
         self.expect_primaryauth_is_needed(eirtest.peer("valkey-server"))
 
-    @eirtest.needs_release(1)
-    def test_a_primary_of_the_first_release_needs_primaryauth(self):
-        self.expect_primaryauth_is_needed(eirtest.released_server())
-
 
 class GivenLogin(eirtest.TestCase):
     def test_a_slot_move_logs_in_as_the_user_that_it_is_given(self):

@@ -163,6 +163,7 @@ class Content(PagesCase):
         self.addCleanup(replica.signal, signal.SIGCONT)
         wait_until(lambda: entry(viewer, replica)["state"] != "up", 30)
         self.assertIsNone(entry(viewer, replica)["stats"])
+        self.assertIsNone(entry(viewer, replica)["lag"])
         self.assertIn(status(viewer)["health"]["level"], ("warning", "critical"))
 
     def test_a_rare_look_is_current_and_says_since_when_writes_are_refused(self):
@@ -186,6 +187,25 @@ class Content(PagesCase):
         viewer.call("CLUSTER", "MEET", "127.0.0.1", eirtest.free_port(), eirtest.free_port())
         self.assertIn(b"handshake", viewer.call("CLUSTER", "NODES"))
         self.assertEqual(len(status(viewer)["nodes"]), 2)
+
+    def test_a_handshake_does_not_shift_the_nodes_that_join_after_it(self):
+        cluster = self.start_named_cluster(shards=1, replicas=0, form="commands")
+        viewer, = cluster.nodes
+        viewer.call("CLUSTER", "MEET", "127.0.0.1", eirtest.free_port(), eirtest.free_port())
+        viewer.call("CLUSTER", "DELSLOTS", 0)
+        primary, replica = (self.start_server(**cluster.options) for _ in range(2))
+        primary.call("CLUSTER", "ADDSLOTS", 0)
+        for node in primary, replica:
+            viewer.call("CLUSTER", "MEET", "127.0.0.1", node.port)
+        wait_until(lambda: replica.call("CLUSTER", "REPLICATE", primary.id), 30)
+
+        def addresses():
+            found = status(viewer)
+            places = [found["cluster"]["slots"][0][2]]
+            places += [node["primary"] for node in found["nodes"]]
+            return [found["nodes"][place]["address"] for place in places if place is not None]
+        wait_until(lambda: addresses() == [primary.address] * 2, 30)
+        self.assertIn(b"handshake", viewer.call("CLUSTER", "NODES"))
 
     def test_only_the_commands_of_clients_are_counted(self):
         cluster = self.start_named_cluster(shards=1, replicas=1)
@@ -232,35 +252,45 @@ class Content(PagesCase):
         self.assertEqual({event["reporter"] for event in found["events"]},
                          {found["nodes"][0]["id"]})
 
-    @eirtest.needs_release(3)
-    def test_release_0_3_and_this_one_show_each_others_figures(self):
-        programs = [eirtest.eir_server(), eirtest.released_server(3)]
+    @eirtest.needs_release
+    def test_the_last_release_and_this_one_show_each_others_figures(self):
+        programs = [eirtest.eir_server(), eirtest.released_server()]
         cluster = eirtest.Cluster(shards=2, replicas=0, form="commands", programs=programs,
                                   node_timeout_ms=60000)
         self._servers += cluster.nodes
         give_pages(cluster.nodes)
         ours, released = cluster.start().nodes
-        self.assertIsNone(wait_until(lambda: entry(ours, released)["stats"], 30)["details"])
+        self.assertTrue(wait_until(lambda: entry(ours, released)["stats"], 30)["details"])
         self.assertGreater(wait_until(lambda: entry(released, ours)["stats"], 30)["used_bytes"], 0)
 
     @eirtest.needs_peer
-    @eirtest.needs_release(1)
-    def test_valkey_and_a_release_are_listed_without_figures_in_classic_mode(self):
+    def test_valkey_is_listed_without_figures_in_classic_mode(self):
         ours = eirtest.eir_server()
-        programs = [ours, ours, eirtest.peer("valkey-server"), eirtest.released_server()]
-        cluster = self.start_named_cluster(shards=4, replicas=0, form="commands", programs=programs)
-        viewer, other, valkey, released = cluster.nodes
+        programs = [ours, ours, eirtest.peer("valkey-server")]
+        cluster = self.start_named_cluster(shards=3, replicas=0, form="commands", programs=programs)
+        viewer, other, valkey = cluster.nodes
         slot = max(eirtest.owned_slots(other.client()))
         other.call("CLUSTER", "SETSLOT", slot, "MIGRATING", valkey.id)
         wait_until(lambda: status(viewer)["health"]["summary"] == "1 slot is moving")
         move, = entry(viewer, other)["stats"]["moves"]
         self.assertEqual((move["phase"], move["slots"]), ("key by key", [[slot, slot]]))
         self.assertEqual(status(viewer)["cluster"]["mode"], "classic")
-        for node, is_eir in (valkey, False), (released, True):
-            found = entry(viewer, node)
-            self.assertEqual((found["state"], found["eir"], found["stats"]), ("up", is_eir, None))
+        found = entry(viewer, valkey)
+        self.assertEqual((found["state"], found["eir"], found["stats"]), ("up", False, None))
         other.call("CLUSTER", "SETSLOT", slot, "STABLE")
-        wait_until(lambda: "2 of them do not report" in status(viewer)["health"]["summary"], 30)
+        wait_until(lambda: "1 of them does not report" in status(viewer)["health"]["summary"], 30)
+
+    @eirtest.needs_peer
+    def test_a_node_that_restarts_as_valkey_loses_its_last_report(self):
+        viewer, other, _ = self.start_named_cluster(shards=3, replicas=0, form="commands").nodes
+        wait_until(lambda: entry(viewer, other)["stats"])
+        other.stop()
+        other.program = eirtest.peer("valkey-server")
+        other.options = {name: value for name, value in other.options.items()
+                         if name in ("cluster-enabled", "cluster-node-timeout")}
+        other.start()
+        wait_until(lambda: (found := entry(viewer, other))["state"] == "up" and not found["eir"])
+        self.assertIsNone(entry(viewer, other)["stats"])
 
 
 if __name__ == "__main__":

@@ -109,6 +109,64 @@ class Page(PagesCase, planner.PlannerCase):
                                for text in (MARKUP, "1 document")), 30)
         self.scene("search-indexes")
 
+    def type_into(self, field, text):
+        self.browser.evaluate("document.getElementById('%s').focus()" % field)
+        self.browser.call("Input.insertText", text=text)
+
+    def test_many_indexes_are_sorted_by_size_and_can_be_narrowed_down(self):
+        server = self.start_with_pages()
+        client = server.client()
+        for name in ["tenant-%d" % number for number in range(198)] + ["Café", "товары"]:
+            client.call("FT.CREATE", name, "PREFIX", 1, name + ":", "SCHEMA", "n", "NUMERIC")
+        client.pipeline([("HSET", "товары:%d" % number, "n", number) for number in range(3000)])
+        client.call("HSET", "tenant-99:1", "n", "no number")
+        client.call("CONFIG", "SET", "requirepass", "secret")
+        self.open(server.pages)
+        self.browser.wait_text("#indexes li:first-child", '"товары"')
+        self.browser.wait_text("#indexes li:has(.warning)", '"tenant-99": has rejected keys 1 time')
+        self.assertEqual(self.browser.texts("#login"), [])
+        self.scene("many-indexes")
+        self.browser.evaluate("document.getElementById('more-indexes').click()")
+        self.assertEqual(len(self.browser.texts("#indexes li")), 200)
+        self.type_into("index-filter", "CAFÉ")
+        self.assertEqual(self.browser.texts("#indexes b"), ['"Café"'])
+
+    def test_a_visitor_from_elsewhere_logs_in_for_the_names(self):
+        server = self.start_with_pages(http_status="public")
+        server.call("FT.CREATE", "shop", "SCHEMA", "t", "TAG")
+        server.call("CONFIG", "SET", "requirepass", "sécret")
+        self.browser.call("Network.enable")
+        self.browser.call("Network.setExtraHTTPHeaders", headers={"X-Forwarded-For": "192.0.2.1"})
+        self.addCleanup(self.browser.call, "Network.setExtraHTTPHeaders", headers={})
+        self.open(server.pages)
+        self.browser.wait_text("#indexes", "An index")
+        self.scene("login")
+        for password, part, text in ("wrong", "#login", "no names"), ("sécret", "#indexes", "shop"):
+            self.type_into("password", password)
+            self.browser.press("Enter")
+            self.browser.wait_text(part, text)
+        self.assertEqual(self.browser.texts("#login"), [])
+
+    def test_what_is_amiss_with_indexes_and_totals_is_said(self):
+        server = self.start_with_pages(cluster_enabled="yes")
+        made = hundred_nodes(status(server))
+        made["nodes"][3].update(state="down", stats=None)
+        made["cluster"]["slots"][:1] = [[slot, slot + 1, 0] for slot in range(0, 30, 3)]
+        well = {"db": 0, "state": "ready", "documents": 5000, "bytes": 1 << 20, "failures": 0,
+                "complete": True, "missing_at": [], "differs_at": []}
+        made["indexes"] = [{**well, "name": name, **fields} for name, fields in (
+            ("well", {}), ("building", {"state": "building"}), ("paused", {"state": "paused"}),
+            ("lost", {"complete": False}), ("split", {"missing_at": [made["nodes"][6]["id"]]}))]
+        self.open(self.serve_instead(server, made))
+        self.browser.wait_text("#indexes li:has(.changing)", "building: being built")
+        self.assertEqual(self.browser.texts("#indexes li > :has(.critical)"), [
+            "paused: paused for want of memory", "lost: lacks the shard of eir-3",
+            "split: missing at eir-6"])
+        self.browser.wait_text("#shard-1 .shard", "18–19, 21–22 Show 2 more")
+        self.scene("indexes-amiss")
+        self.browser.evaluate("document.querySelector('#shard-1 button').click()")
+        self.browser.wait_text("#shard-1 .shard", "24–25, 27–28")
+
     def test_a_failover_is_shown_as_it_happens(self):
         cluster = self.start_named_cluster(node_timeout_ms=15000)
         planner.Data(cluster).write(6000)
@@ -201,6 +259,7 @@ class Page(PagesCase, planner.PlannerCase):
         self.browser.wait_text("#summary", "slots are moving")
         self.browser.wait_text("#work-note", "towards 4 shards")
         self.browser.wait_text("#slots-note", "moving")
+        self.browser.wait_text("#totals", "≈")
         wait_until(lambda: self.browser.evaluate(
             "[...document.querySelectorAll('[role=progressbar]')]"
             ".some(bar => bar.ariaValueNow > 5 && bar.ariaValueNow < 100)"), 30, "some progress")
@@ -212,6 +271,7 @@ class Page(PagesCase, planner.PlannerCase):
         self.browser.wait_text("#summary", "All is well")
         self.browser.wait_text("#slots", "Shard 4")
         wait_until(lambda: self.browser.texts("#work") == [], 20, "no move is left")
+        self.browser.wait_text("#totals", "Keys 4,")
         self.scene("rebalanced")
         titles = self.browser.texts("tr.shard")
         self.open(sources[1].pages)

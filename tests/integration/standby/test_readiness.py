@@ -111,6 +111,9 @@ class Readiness(sites.TestCase):
         voters.kill_all(a)
         self.start_sites(a)
         wait_until(lambda: all(status_of(site.nodes[0])["state"] == "stopped" for site in (a, b)))
+        # A site that has asked during the outage reports that until its next question.
+        wait_until(lambda: not any(status_of(node).get("contact_error")
+                                   for node in a.nodes + b.nodes))
         return a, b
 
     def test_the_advice_for_a_stop_keeps_the_addresses(self):

@@ -238,10 +238,10 @@ class Follows(Case):
         self.assertEqual(self.saved_values(b, KEY), [b"new", b"new"])
 
 
-@eirtest.needs_release(5)
-class Release5(Case):
+@eirtest.needs_release
+class LastRelease(Case):
     def test_a_recorded_loss_at_the_older_site_stops_the_standby(self):
-        a, b = self.start_sites(self.new_site("a", programs=[eirtest.released_server(5)]),
+        a, b = self.start_sites(self.new_site("a", programs=[eirtest.released_server()]),
                                 self.new_site("b"))
         self.standby("follow", b, a)
         self.write(a, b, "new")
@@ -261,10 +261,10 @@ class Release5(Case):
         a, b = self.start_stopped(appendonly="yes", replicas=2)
         node = b.nodes[2]
         node.stop()
-        node.program = eirtest.released_server(5)
+        node.program = eirtest.released_server()
         node.start()
         self.assertEqual(node.call("DBSIZE"), 1)
-        wait_until(lambda: "has stopped to keep its copy" in str(node.call("CLUSTER", "HEALTH")))
+        wait_until(lambda: "standby-stopped" in str(node.call("CLUSTER", "HEALTH")))
         self.expect_stop(a, b)
 
 

@@ -177,8 +177,9 @@ class Plain(eirtest.TestCase):
                             (["-n", "5", "--duration", "5"], "mutually exclusive"),
                             (["-c", "1,2"], "Lists of numbers need --compare"),
                             (["--rfr", "yes"], "needs --cluster"),
-                            (["--sync", "--compare", "other"], "--sync needs a cluster"),
+                            (["--compare", "other"], "-p is no option of --compare"),
                             (["--fuzz"], "does not support '--fuzz' yet"),
+                            (["-t", "set,nosuch"], 'Unknown test "nosuch"'),
                             (["--scenario", "nosuch"], 'Unknown scenario "nosuch"')):
             with self.subTest(words=words):
                 self.assertIn(text, self.run_bad(*words))
@@ -299,7 +300,7 @@ class Comparison(eirtest.TestCase):
         rows = self.compare("--scenario", "latency", "-c", 3, "-n", 60, "--rounds", 1, "--rps", 500,
                             "-t", "get")
         self.assertEqual([(row["rate"], row["test"]) for row in rows], [(500, "GET")])
-        for words, text in ((["-P", 16], "it has no pipelines"),
+        for words, text in ((["-P", 16], "-P is no option"),
                             (["-n", 10**12], "has 10000000 requests at most")):
             status, _, err = benchmark("--server", eirtest.eir_server(), "--scenario", "latency",
                                        *words)

@@ -34,7 +34,8 @@ class Proxy(eirtest.TestCase):
                     self.assertAlmostEqual(one["ratio_to_" + other] / ratio, 1, delta=0.02)
 
     def test_what_cannot_run_is_refused_with_the_reason(self):
-        for words, why in ((["-t", "set"], "no -t"), (["--compare", "/none"], "not found: /none")):
+        for words, why in ((["-t", "set"], "-t is no option"),
+                           (["--compare", "/none"], "not found: /none")):
             done = scenario(*words)
             self.assertEqual(done.returncode, 1)
             self.assertIn(why, done.stderr)

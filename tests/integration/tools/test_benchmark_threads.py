@@ -80,7 +80,7 @@ class Threads(eirtest.TestCase):
     def test_mistakes_are_refused(self):
         for words, text in [(["--parts", "cpu,speed"], 'Unknown part "speed"'),
                             (["-c", "1,2"], "one number each"),
-                            (["--share-cores", "--scenario", "cpu"], "needs --scenario threads")]:
+                            (["--share-cores", "--scenario", "cpu"], "--share-cores is no option")]:
             done = threads(*words)
             self.assertEqual(done.returncode, 1)
             self.assertIn(text, done.stderr)

@@ -101,7 +101,7 @@ class Vectors(eirtest.TestCase):
                 (["-t", "get"], "-t selects from queries"),
                 (["-r", 99], "at least 100 vectors"),
                 (["--metric", "hamming"], "expected L2, IP or COSINE"),
-                (["--scenario", "idle"], "need --scenario vectors"),
+                (["--scenario", "idle"], "--vectors is no option of --scenario idle"),
                 (["--vectors", self.folder / "absent"], "absent: "),
                 (["--vectors", self.write("torn", records(self.base)[:-1])], "not a whole fvecs"),
                 (["--vectors", self.write("text", b"1.0 2.0 3.0\n")], "not a whole fvecs"),

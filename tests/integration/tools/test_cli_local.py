@@ -90,16 +90,30 @@ class Verbs(Local):
     def test_with_a_proxy_any_client_uses_all_shards_at_any_node(self):
         self.port = eirtest.free_ports(103)
         said = self.local("up", "--proxy", "--shards", "2", "--replicas", "0")
-        self.assertRegex(said, "any client: redis://127.0.0.1:{0}/1\n.* cache .*:{0}/0\n"
-                         .format(self.port + 100))
+        self.assertIn("any client: redis://127.0.0.1:%d/0\n" % (self.port + 100), said)
         self.assertTrue(said.endswith("eir-cli -p %d\n" % (self.port + 100)), said)
         with eirtest.Client(self.port + 100) as client:
-            self.assertEqual(client.pipeline([("MSET", "a", 1, "b", 2), ("SELECT", 15),
-                                              ("SET", "a", 3), ("RENAME", "a", "b")]), ["OK"] * 4)
+            self.assertEqual(client.pipeline([("MSETNX", "a", 1, "b", 2), ("SELECT", 15),
+                                              ("SET", "a", 3), ("RENAME", "a", "b")]),
+                             [1, "OK", "OK", "OK"])
+            self.assertEqual(client.call("CONFIG", "GET", "proxy-split-databases")[1], b"")
         self.local("add", "1")
         with eirtest.Client(self.port + 102) as client:
             self.assertEqual(client.pipeline([("MGET", "a", "b"), ("SELECT", 15), ("GET", "b")]),
                              [[b"1", b"2"], "OK", b"3"])
+
+    def test_a_proxy_cluster_of_an_earlier_release_keeps_its_databases(self):
+        self.port = eirtest.free_ports(103)
+        self.local("up", "--proxy", "--shards", "2", "--replicas", "0")
+        self.local("kill", "1")
+        with open(self.state, encoding="utf-8") as file:
+            state = json.load(file)
+        del state["pins_database_0"]
+        self.write(self.state, text=json.dumps(state))
+        self.local("start", "1")
+        with eirtest.Client(self.port + 1) as client:
+            self.assertEqual([client.call("CONFIG", "GET", name)[1] for name in (
+                "cluster-pinned-databases", "proxy-split-databases")], [b"1-15", b"0"])
 
     def test_a_cluster_survives_a_killed_and_a_paused_primary(self):
         self.local("up")

@@ -1,10 +1,14 @@
 """Tests the tools' messages for mistyped command lines, and the default values of eir-cli
 --cluster."""
+import json
 import os
+import pathlib
+import re
 import tempfile
 
 import cli
 import eirtest
+from formats.rdb_files import snapshot
 
 
 def run(*words, program=None):
@@ -49,6 +53,75 @@ class Mistakes(eirtest.TestCase):
             self.assertNotIn("--cluster-slots", out)
         self.assertEqual(run("--cluster", "help", "backup")[:2], (0, out))
         self.assertEqual(run("--cluster", "--help")[:2], (0, run("--cluster", "help")[1]))
+
+    def test_a_restore_refuses_a_database_and_changes_nothing(self):
+        node = self.start_cluster(shards=1, replicas=0).nodes[0]
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        self.assertEqual(run("-c", "-e", "-u", "valkey://%s/0" % node.address, "--cluster",
+                             "backup", node.address, folder, "--cluster-yes")[0], 0)
+        node.call("SET", "today", "kept")
+        flush = "--cluster-flush", node.client().cluster_info()["eir_cluster_id"]
+        for words, name in ((["-n", 3], "-n"), (["-n", 0], "-n"),
+                            (["--cluster-simulate"], "--cluster-simulate"),
+                            (["-u", "valkey://%s/3" % node.address], "A database in -u")):
+            status, out, err = run("--json", *words, "--cluster", "restore", node.address, folder,
+                                   *flush)
+            why = name + " is no option of --cluster restore"
+            self.assertEqual((status, err, json.loads(out)["error"]), (1, [why], why))
+        self.assertEqual(node.call("GET", "today"), b"kept")
+
+    def test_what_would_be_dropped_without_a_word_is_refused(self):
+        node = self.start_server()
+        node.call("SET", "today", "kept")
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "cluster")
+        uri = "valkey://%s/0" % node.address
+        for words, why in (
+                (["-n", 3, "-u", uri, "FLUSHDB"], "-n names database 3, and -u database 0"),
+                (["-c", "-p", node.port, "--scan"], "-c is no option of --scan"),
+                (["--cluster", "restore", node.address, folder, "--cluster-abort"],
+                 "either a backup"),
+                (["-a", "word", "--cluster", "local", "up", "--port", 0, "--dir", folder],
+                 "--option requirepass=")):
+            status, out, err = run(*words)
+            self.assertEqual(status, 1, words)
+            self.assertIn(why, out + "".join(err))
+        self.assertFalse(folder.exists())
+        self.assertEqual(run("-n", 0, "-u", uri, "GET", "today")[:2], (0, "kept\n"))
+        self.assertEqual(run("-u", uri, "-n", 3, "DBSIZE")[:2], (0, "0\n"))
+
+    def test_each_subcommand_takes_the_options_of_its_help_and_not_those_of_a_mode(self):
+        sections = re.findall(r"^  ([a-z-]+) .*\n((?: {17}--.*\n)*)", run("--cluster", "help")[1],
+                              re.M)
+        self.assertGreater(len(sections), 18)
+        for name, lines in sections:
+            if name == "help":
+                continue
+            words = [word for option, value in re.findall(r"(--\S+)( <)?.*", lines)
+                     for word in ([option, "1"] if value else [option])]
+            verb = name.replace("standby", "standby follow")
+            # The first option that is refused is named, so all before --pattern are taken.
+            self.assertEqual(
+                run(*words, "--pattern", "x", "--cluster", name, "follow")[2],
+                ["--pattern is no option of --cluster " + verb])
+
+    def test_eir_check_refuses_what_it_would_ignore(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        rdb, aof, meta = (folder / name for name in ("dump.rdb", "a.aof", "nodes.conf.meta"))
+        rdb.write_bytes(snapshot())
+        aof.write_bytes(b"*1\r\n$4\r\nPING\r\n")
+        meta.write_bytes(b"")
+        for words, why in (
+                (["--rdb", "--truncate-to-timestamp", 1, aof], "--rdb is no option"),
+                (["--aof", "--stats", aof], "--stats is no option of the check of an AOF"),
+                (["--stats", aof], "--stats is no option of the check of an AOF"),
+                (["--output", folder / "out", aof], "--output is no option of the check of an AOF"),
+                (["--output", folder / "out", rdb], "--output needs --stats"),
+                (["--format", "csv", rdb], "--format needs --stats"),
+                (["--fix", meta], "--fix is no option of the check of metadata"),
+                (["--fix", "-"], "--fix is no option of the check of standard input")):
+            status, _, err = run(*words, program=eirtest.eir_check())
+            self.assertEqual(status, 1)
+            self.assertIn(why, err[0])
 
     def test_a_port_in_the_wrong_place(self):
         port = self.new_server().port

@@ -44,17 +44,14 @@ SAME = [
     ["--eval", "{folder}/script", "a,", "b"], ["--eval", "{folder}/absent"],
     ["-r", "2", "--no-raw", "--eval", "{folder}/script", "a", ",", "c"],
     ["--eval", "{folder}/script", "-n", "99"],
-    ["--scan", "--pipe"], ["--pipe", "--scan"], ["--scan", "--intrinsic-latency", "1"],
-    ["--intrinsic-latency", "1", "--scan"],
 ]
 
 # Pairs of arguments and standard input for which both clients must print the same.
 SAME_WITH_INPUT = [
-    (["-x", "SET", "a"], b"from\ninput\n"), (["-x", "SET", "a"], b""), (["-x"], b"PING"),
+    (["-x", "SET", "a"], b"from\ninput\n"), (["-x", "SET", "a"], b""),
     (["-x", "-r", "2", "RPUSH", "q"], b"x"), (["-X", "TAG", "SET", "a", "TAG"], b"x\n"),
     (["-X", "TAG", "SET", "a", "b"], b"x"), (["-x", "-X", "TAG", "SET", "a", "TAG"], b"x"),
     (["--quoted-input", "-x", "SET", '"a\\x01"'], b'"x"'),
-    (["-x", "--eval", "{folder}/script", "a", ","], b"x"),
     (["--askpass", "PING"], b"secret\n"), (["--askpass", "-a", "pw", "PING"], b"secret\n"),
     (["-3", "--no-raw", "--show-pushes", "yes"],
      b"CLIENT TRACKING ON\nGET k\nSET k 1\nPING\n"),
@@ -112,6 +109,20 @@ class Options(cli.TestCase):
             self.check(words, data)
         if has_multipath():  # without it valkey-cli fails, and eir-cli uses plain TCP
             self.check(["--mptcp", "GET", "k"])
+
+    def test_what_valkey_cli_would_ignore_is_refused(self):
+        server = self.start_server()
+        for words, why in (
+                (["--scan", "--pipe"], b"--scan is no option of --pipe"),
+                (["--pipe", "--scan"], b"--scan is no option of --pipe"),
+                (["--scan", "--intrinsic-latency", "1"], b"latency is no option of --scan"),
+                (["--intrinsic-latency", "1", "--scan"], b"latency is no option of --scan"),
+                (["-x"], b"-x is no option of the prompt"),
+                (["-x", "--eval", "script", "a", ","], b"-x is no option of --eval")):
+            with self.subTest(words=words):
+                done = self.ours(server, *words)
+                self.assertEqual((done.out, done.status), (b"", 1))
+                self.assertIn(why, done.err)
 
     def test_mptcp_connects_whether_the_kernel_offers_it_or_not(self):
         done = self.ours(self.start_server(), "--mptcp", "PING")

@@ -65,6 +65,17 @@ class Scale(Case):
         self.assertIn("[OK] The cluster has 3 shards", self.expect_success(tool))
 
     @eirtest.long
+    def test_it_says_why_slots_do_not_move(self):
+        self.start(2, 2, spares=2)
+        for node in self.cluster.nodes:
+            node.call("ACL", "SETUSER", "default", "-cluster|syncslots")
+        tool = Tool(eirtest.eir_cli(), "scale", self.first.address, 3)
+        tool.read(until="has failed")
+        for node in self.cluster.nodes:
+            node.call("ACL", "SETUSER", "default", "+@all")
+        self.assertRegex(self.expect_success(tool),
+                         "The last slot migration of .* has failed: .*NOPERM")
+
     def test_only_an_order_that_the_plan_shows_is_said_to_stay_in_force(self):
         self.start(2, 2, spares=0)
         timeout_ms = int(2500 * eirtest.PATIENCE)

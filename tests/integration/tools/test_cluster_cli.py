@@ -6,6 +6,7 @@ import signal
 import socket
 import tempfile
 
+import cli
 import eirtest
 import voters
 from cli import Mock, stay_silent
@@ -60,6 +61,10 @@ class Subcommands(TestCase):
         self.assertEqual(eir("call", self.first, "ping").count("PONG"), 6)
         self.assertEqual(eir("call", self.first, "role", "--cluster-only-replicas").count("slave"),
                          3)
+        for option, word in (["-x"], []), (["-X", "TEXT"], ["TEXT"]):
+            done = cli.run(eirtest.eir_cli(), *option, "--cluster", "call", self.first, "echo",
+                           *word, data=b"from the input", status=0)
+            self.assertEqual(done.out.count(b"from the input"), 6)
         eir("set-timeout", self.first, 4321)
         for node in nodes:
             self.assertEqual(node.call("CONFIG", "GET", "cluster-node-timeout")[1], b"4321")

@@ -6,11 +6,12 @@ import os
 import backups
 import cli
 import eirtest
+import slot_moves
 from eirtest import wait_until
 from formats import rdb_files
 from formats.search_indexes import record
 from formats.search_modules import NUMERIC, attribute, hash_key, schema, valkey_record
-from web.pages import PagesCase, give_pages, status
+from web.pages import PagesCase, ask, give_pages, status
 
 COUNT = 20
 PINNED = 7
@@ -144,15 +145,61 @@ class Reports(Case):
         self.assertIn('[ERR] The shard of %s lacks the search index "shop"' % last.address, said)
         self.assertIn('%s has another definition of the search index "<b>\\n"' % last.address, said)
         wait_until(lambda: [row[2:] for row in shown()] == [([], [last.id]), ([last.id], [])])
+        wait_until(lambda: status(first)["health"]["impact"] == "Some search queries fail")
+        self.assertEqual(status(first)["health"]["summary"],
+                         "2 search indexes are missing or different at some shard")
 
-        first.call("ACL", "SETUSER", "default", "-cluster|indexes")
-        wait_until(lambda: [row[0] for row in shown()] == [None, None])
-        self.assertIn('lacks the search index "shop"', tool("check", first.address, status=1))
-
-        first.call("ACL", "SETUSER", "default", "+@all")
         first.call("FT.DROPINDEX", "<b>\n")
         first.call(*SHOP)
         self.assertEqual(list(self.checked(first)), ["shop"])
+
+    def test_a_name_is_text_and_the_state_of_another_shard_is_shown(self):
+        cluster = self.start(2, has_pages=True)
+        first, other = cluster.nodes
+        name, quoted = "товары\u202e", '"товары\\xe2\\x80\\xae"'
+        first.call("FT.CREATE", name, "SCHEMA", "n", "NUMERIC")
+        self.assertIn("Search index " + quoted, tool("check", first.address))
+
+        def shown():
+            index, = status(first)["indexes"]
+            return index["name"], index["state"], index["failures"]
+        slot = min(eirtest.owned_slots(other.client()))
+        key = eirtest.keys_of_slots([slot])[slot]
+        other.call("HSET", key, "n", "no number")
+        wait_until(lambda: shown() == (quoted, "ready", 1))
+
+        # The shard is full by the time that it begins to index its keys again.
+        other.client().pipeline([("SET", "{%s}%d" % (key, i), "x" * 1000) for i in range(3000)])
+        other.call("CONFIG", "SET", "maxmemory", 1)
+        other.call("DEBUG", "RELOAD")
+        wait_until(lambda: shown()[1] == "paused", 20)
+        self.assertIn("OOM", status(first)["health"]["summary"])
+        self.assertIn("eir_search_index_paused{db=\"db0\",index=\"%s\"} 1" % name,
+                      ask(other.pages, "/metrics")[1])
+
+    def test_the_headline_tells_of_an_index_that_is_being_built(self):
+        node = self.start_with_pages()
+        node.call("EVAL", "for i = 1, 50000 do redis.call('HSET', i, 't', 'w' .. i) end", 0)
+        client = node.client()
+
+        def is_told():
+            client.pipeline([("FT.DROPINDEX", "i"), ("FT.CREATE", "i", "SCHEMA", "t", "TEXT")])
+            return status(node)["health"]["summary"] == "1 search index is being built"
+        wait_until(is_told)
+        wait_until(lambda: status(node)["health"]["summary"] == "All is well")
+
+    def test_keys_that_are_being_imported_count_once(self):
+        cluster = self.start(2, has_pages=True)
+        source, target = cluster.primary_of(0), cluster.primary_of(eirtest.SLOT_COUNT - 1)
+        source.call("FT.CREATE", "i", "SCHEMA", "n", "NUMERIC")
+        tag = eirtest.keys_of_slots([0])[0]
+        source.client().pipeline([("HSET", "{%s}%d" % (tag, i), "n", i) for i in range(2000)])
+        source.call("CONFIG", "SET", "rdb-key-save-delay", 20000)
+        slot_moves.begin(source, target, 0, 0)
+        wait_until(lambda: int(target.client().info("search")["search_total_indexed_documents"]))
+        found = status(target)
+        self.assertEqual([node["stats"]["keys"] for node in found["nodes"]], [0, 2000])
+        self.assertEqual(found["indexes"][0]["documents"], 2000)
 
     @eirtest.needs_peer
     def test_a_primary_of_valkey_is_only_warned_of(self):

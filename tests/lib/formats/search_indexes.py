@@ -8,7 +8,7 @@ ODD_NAME = b"a b,3:"
 
 
 def record(verb, db, aliases, *arguments):
-    """The stored form of an index (src/base/index_record.h)."""
+    """The stored form of an index (src/index_format/record.h)."""
     parts = [part if isinstance(part, bytes) else str(part).encode()
              for part in (verb, db, len(aliases), *aliases, *arguments)]
     return b"".join(b"%d:%s," % (len(part), part) for part in parts)

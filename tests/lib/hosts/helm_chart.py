@@ -143,6 +143,12 @@ def pods_of(objects):
     return {name: spec["template"] for name, spec in specs.items() if "template" in spec}
 
 
+def config_of(objects):
+    """The eir.conf of the nodes, which each pod has as an annotation."""
+    return next(pod["metadata"]["annotations"]["eir/config"]
+                for name, pod in pods_of(objects).items() if name.startswith("StatefulSet/"))
+
+
 def selected(objects, labels):
     return {name for name, pod in pods_of(objects).items()
             if labels.items() <= pod["metadata"]["labels"].items()}

@@ -6,8 +6,9 @@
 """
 import mmap
 import os
-import subprocess
 import tempfile
+
+from hosts import preload
 
 _DELAY_US, _FAILURES, _SYNCED_SIZE, _HOLDS_WRITES, _HELD_WRITES = range(5)
 
@@ -15,15 +16,12 @@ _DELAY_US, _FAILURES, _SYNCED_SIZE, _HOLDS_WRITES, _HELD_WRITES = range(5)
 class SlowDisk:
     def __init__(self) -> None:
         self._folder = tempfile.TemporaryDirectory(prefix="eirtest-")
-        library = os.path.join(self._folder.name, "slow_disk.so")
-        source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "slow_disk.c")
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source], check=True)
         path = os.path.join(self._folder.name, "knobs")
         with open(path, "w+b") as file:
             file.truncate(mmap.PAGESIZE)
             self._knobs = memoryview(mmap.mmap(file.fileno(), 0)).cast("q")
-        sanitizer = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
-        self.environment = {"LD_PRELOAD": library, "SLOW_DISK": path, "ASAN_OPTIONS": sanitizer}
+        self.environment = {**preload.environment(self._folder.name, "slow_disk"),
+                            "SLOW_DISK": path}
 
     def __enter__(self) -> "SlowDisk":
         return self

@@ -25,8 +25,8 @@ enum { REDIS, FIRST, SECOND, CHAINED, OLDER, NODE_COUNT };
 
 #define LOG_COUNT 8
 #define STOP_MS   2000
-/* The time allowed for replicas to get in sync. It exceeds the longest pause that a replica of an
- * older release makes between full syncs. */
+/* The time allowed for replicas to get in sync. It exceeds the longest pause that a Valkey
+ * replica makes between full syncs. */
 #define SETTLE_MS 400000
 
 struct move {
@@ -57,7 +57,7 @@ static void edit_bytes(unsigned from, unsigned to, struct buffer *bytes)
 {
     if (bytes->size == 0) return;
     if (from == REDIS) replace_all(bytes, "VALKEY080", "REDIS0012");
-    if (from == OLDER) replace_all(bytes, "eir-redis", "eir-other");
+    if (from == OLDER) replace_all(bytes, "eir-re", "any-re"); /* the words that show Eir */
     if (to == OLDER) replace_all(bytes, "DELEX", "TOUCH");
 }
 
@@ -200,7 +200,7 @@ static void take_over(struct move *move)
     unsigned heir = FIRST + draw(move, OLDER - FIRST);
     deep_kill(deep, REDIS);
     deep_run(deep, STOP_MS); /* let paused nodes resume, so that they get the next commands */
-    /* Point the node that acts as an older release (OLDER) at the dead Redis. It then causes no
+    /* Point the node that acts as Valkey (OLDER) at the dead Redis. It then causes no
      * full sync, which would spoil the count of full syncs after the takeover. */
     follow(move, OLDER, REDIS);
     deep_run(deep, 100);
@@ -252,7 +252,7 @@ static void add_nodes(struct move *move)
         deep_add_node(deep, "cluster-enabled no\nrepl-backlog-size 1mb\n");
     deep_run(deep, 1000);
     move->primary_of[REDIS] = DEEP_NOBODY;
-    /* Attach OLDER, the replica that acts as an older release, before the others. It may then
+    /* Attach OLDER, the replica that acts as Valkey, before the others. It may then
      * receive Redis-only writes as commands, and skip them, while the other replicas get their
      * results in a snapshot. */
     follow(move, OLDER, draw(move, 2) == 0 ? REDIS : FIRST + draw(move, OLDER - FIRST));

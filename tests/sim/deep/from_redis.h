@@ -1,5 +1,5 @@
 /* Simulated runs in which an Eir replica takes over from a Redis primary. There are other replicas
- * too, one of which acts as an older release. */
+ * too, one of which acts as Valkey. */
 #ifndef EIR_TESTS_DEEP_FROM_REDIS_H
 #define EIR_TESTS_DEEP_FROM_REDIS_H
 

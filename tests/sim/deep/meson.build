@@ -224,5 +224,5 @@ endforeach
 hooks_env = process_env
 hooks_env.set('EIR_SIM', sim_program.full_path())
 hooks_env.set('EIR_DEEP', deep_program.full_path())
-test('sim/hooks', python, suite: 'sim', env: hooks_env, timeout: 120,
+test('sim/hooks', python, suite: ['sim', long_if_sanitized], env: hooks_env, timeout: 120,
   args: [files('../../hooks/test_hooks.py')], depends: process_programs + [sim_program, deep_program])

@@ -41,7 +41,7 @@ static bool are_of_one_group(const struct writer_record *a, const struct writer_
 
 /* Notes when two primaries have both forgotten their consensus group, because they ran as Valkey,
  * which drops it from nodes.conf. They grant each other leases as in classic mode until the group
- * admits them again. docs/upgrade.md says not to downgrade such nodes. */
+ * admits them again. docs/mixed-clusters.md says not to downgrade such nodes. */
 static void note_forgetful(struct sim *sim, struct sim_node *node)
 {
     for (uint32_t i = 0; i < sim->node_count && node->group.has_lost_group; i++) {

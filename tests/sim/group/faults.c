@@ -120,7 +120,7 @@ void fault_say_yes(struct sim *sim, const struct fault *fault)
 
 /* Whether the node was promoted, but its nodes.conf still calls it a replica of the old primary. If
  * it restarted as Valkey, the two nodes would be replicas of each other, and Valkey never breaks
- * such a cycle. That is one reason why docs/upgrade.md forbids downgrading a primary. */
+ * such a cycle. That is one reason why the manual forbids downgrading a primary. */
 static bool has_unsaved_promotion(const struct sim *sim, const struct sim_node *node)
 {
     static const char role[] = "myself,slave";

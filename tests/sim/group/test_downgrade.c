@@ -163,6 +163,29 @@ START_TEST(a_recovery_does_not_prefer_a_primary_that_has_written_more_since_a_do
 }
 END_TEST
 
+/* The primary differs in its release from all others, and in one of each two cases it is they who
+ * are too old. It must be replaced like a node that is cut off, although it can send, and the
+ * cluster must be whole again as soon as the releases fit. */
+START_TEST(a_primary_that_is_more_than_one_release_apart_is_replaced)
+{
+    bool has_consensus = _i / 2 % 2 == 1;
+    struct sim *sim = has_consensus ? shape_in_consensus(3, 1, _i) : shape_in_classic(3, 1, _i);
+    sim_crash(sim, PRIMARY(0));
+    uint64_t primary = (uint64_t)1 << sim_index(sim, PRIMARY(0));
+    sim_set_outdated(sim, _i % 2 == 0 ? primary : ~primary);
+    sim_restart(sim, PRIMARY(0), RESTART_WITH_DATA);
+    expect_within(sim, sim_may_write(sim, REPLICA(0, 0)), 60000);
+    expect_throughout(sim, sim_may_write(sim, REPLICA(0, 0)) && !sim_may_write(sim, PRIMARY(0)),
+                      150000);
+    ck_assert_ptr_nonnull(strstr(sim_trace(sim, _i % 2 == 0 ? REPLICA(0, 0) : PRIMARY(0)),
+                                 "stop all nodes and start all"));
+    for (unsigned who = 0; who < sim_node_count(sim); who++)
+        if (((primary >> who & 1) != 0) == (_i % 2 == 0)) sim_crash(sim, who);
+    sim_set_outdated(sim, 0);
+    heal_and_finish(sim, has_consensus ? sim_has_consensus : sim_is_classic);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tcase = tcase_create("group downgrade");
@@ -178,5 +201,6 @@ int main(void)
     tcase_add_loop_test(tcase, a_spare_that_alone_has_kept_the_cluster_id_is_no_stranger, 1, 4);
     tcase_add_loop_test(
         tcase, a_recovery_does_not_prefer_a_primary_that_has_written_more_since_a_downgrade, 1, 4);
+    tcase_add_loop_test(tcase, a_primary_that_is_more_than_one_release_apart_is_replaced, 1, 9);
     return run_stories(tcase, "group downgrade");
 }

@@ -343,18 +343,6 @@ START_TEST(a_primary_that_was_stopped_after_all_others_is_awaited)
 }
 END_TEST
 
-START_TEST(a_primary_of_an_earlier_release_counts_as_stopped)
-{
-    struct sim *sim = world_in_consensus((struct sim_options){
-        .primaries = 3, .replicas = 1, .seed = 1, .has_outage = true, .earlier = 1 });
-    sim_crash(sim, REPLICA(0, 0));
-    sim_crash(sim, PRIMARY(0));
-    start_all_but(sim, PRIMARY(0));
-    expect_service(sim, false);
-    heal_and_finish(sim, sim_has_consensus);
-}
-END_TEST
-
 /* One voter is cut off, so that the primary seems silent to it, and that voter is then stopped. The
  * primary keeps serving, and is stopped last. When the other nodes restart, they must not conclude
  * from the earlier silence that the primary has failed. */
@@ -610,7 +598,6 @@ int main(void)
     tcase_add_loop_test(tcase, a_report_ends_only_if_the_primary_returns_and_has_lost_nothing, 0,
                         3);
     tcase_add_loop_test(tcase, a_successor_that_crashes_at_once_leaves_no_report, 0, 2);
-    tcase_add_test(tcase, a_primary_of_an_earlier_release_counts_as_stopped);
     tcase_add_test(tcase, a_lease_after_the_silence_shows_that_the_primary_has_not_failed);
     tcase_add_loop_test(tcase, a_copy_that_has_missed_too_much_replaces_no_failed_primary, 0, 2);
     tcase_add_test(tcase, a_copy_that_returns_after_its_removal_is_too_old);

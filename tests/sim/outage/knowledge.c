@@ -169,7 +169,6 @@ bool knowledge_has_failed(struct outage *outage, const struct outage_shard *shar
     const struct outage_node *primary = truth_find_node(outage, &shard->primary);
     if (!settings->has_consensus) return false;
     if (primary == NULL) return at_best; /* the primary has lost its disk */
-    if (settings->earlier >> primary->who & 1) return false;
     if (knowledge_has_crashed_load(outage, primary, at_best) && (at_best || primary->core != NULL))
         return true;
     unsigned struck = 0, crashed = 0, witnesses = 0, later_voters = 0;
@@ -187,7 +186,6 @@ bool knowledge_has_failed(struct outage *outage, const struct outage_shard *shar
     if (at_best) return was_struck || struck > outage->voters.count / 2;
     if (!was_struck || primary->stopped_incarnation >= shard->last.incarnation) return false;
     bool have_most_crashed = crashed > 1 && crashed > outage->voters.count / 2;
-    if (settings->earlier != 0) return false;
     if (witnesses > 0 || have_most_crashed) return true;
     COVERAGE_MARK("only-a-later-voter-saw-the-failure", later_voters > 0);
     (void)exempt_if(EXEMPT_LATER_VOTER, later_voters > 0);
@@ -199,8 +197,7 @@ bool knowledge_is_recent(struct outage *outage, const struct outage_node *node, 
     const struct outage_settings *settings = outage->settings;
     if (!settings->has_consensus) return false;
     if (!at_best)
-        return settings->earlier == 0 &&
-               node->highest_age_ms * 11 / 10 < VALIDITY_FACTOR * settings->node_timeout_ms;
+        return node->highest_age_ms * 11 / 10 < VALIDITY_FACTOR * settings->node_timeout_ms;
     NODES_EACH(outage, voter)
     {
         if (is_voter(outage, voter) && has_settled(outage, voter) &&

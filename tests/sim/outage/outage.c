@@ -134,8 +134,8 @@ static void draw_long_outage(struct outage *outage, struct prng *prng, bool only
     if (kind == 2 || kind == 5)
         let_primary_stay_away(outage, prng, only_stops, victim->shard->server, fates);
     if (kind == 1) fate->returns_ms = fate->fails_ms + draw_long_ms(outage, prng);
-    bool can_crash_load = settings->can_load_for_ever && settings->keeps_files &&
-                          settings->earlier == 0 && fate->fault != OUTAGE_HANG;
+    bool can_crash_load =
+        settings->can_load_for_ever && settings->keeps_files && fate->fault != OUTAGE_HANG;
     if (kind == 4 && can_crash_load && fate->start == OUTAGE_START) {
         fate->returns_ms = fate->fails_ms + draw_delay(outage, prng);
         fate->loads_until_ms = fate->returns_ms + 2 * draw_long_ms(outage, prng);

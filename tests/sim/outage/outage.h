@@ -37,7 +37,6 @@ struct outage_settings {
     bool has_consensus, has_names;
     bool keeps_files, has_aof, syncs_every_write;
     bool can_load_for_ever; /* the simulator can start a node that never finishes loading */
-    uint32_t earlier;       /* a bit for each node that runs release 0.4 */
 };
 
 enum outage_action {

@@ -145,6 +145,24 @@ static void vacate(struct object *object)
                                                  : slabs_vacate(object->at, object->size);
 }
 
+/* The sweep before the pass finds every piece in use, and the pass leaves less idle than that. */
+TEST(what_a_pass_has_emptied_around_immovable_objects_is_purged)
+{
+    for (size_t i = 0; i < OBJECTS; i++) create(&objects[i], 440);
+    for (size_t i = 0; i < OBJECTS; i++)
+        if (i % 4 != 0) destroy(&objects[i]);
+    ck_assert_uint_le(purge_all().purged_bytes, MEMORY_REGION_BYTES);
+
+    slabs_vacate_begin();
+    while (slabs_vacate_plan() == SLABS_PLANNING) {}
+    for (size_t i = 0; i < OBJECTS; i++)
+        if (i % 10000 != 0) vacate(&objects[i]);
+    while (!slabs_vacate_end()) {}
+    struct slabs_stats after = purge_all();
+    ck_assert_uint_le(after.regions * MEMORY_REGION_BYTES - after.purged_bytes,
+                      after.object_bytes + 2 * MEMORY_REGION_BYTES);
+}
+
 TEST_LOOP(objects_keep_their_bytes_while_sizes_shift, 0, 3)
 {
     struct prng prng;

@@ -3,6 +3,7 @@
  */
 #include "unit/cluster/toy_net.h"
 
+#include "base/release.h"
 #include <check.h>
 
 #define NODES 6
@@ -88,7 +89,7 @@ static struct cluster_message *any_message(struct toy *toy, struct prng *prng)
     message->flags = (uint16_t)prng_next(prng);
     message->message_flags = (uint8_t)prng_next(prng);
     message->eir = (struct eir_header){ .is_present = prng_chance(prng, 3, 4),
-                                        .capabilities = 15,
+                                        .release = RELEASE,
                                         .flags = (uint8_t)prng_next(prng),
                                         .incarnation = prng_below(prng, 3),
                                         .cluster_id = prng_chance(prng, 1, 8),

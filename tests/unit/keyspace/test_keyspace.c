@@ -171,7 +171,7 @@ static void do_edit(const struct key *key, struct model_key *one)
         return;
     }
     size_t size = 1 + (size_t)prng_below(&prng, prng_chance(&prng, 1, 8) ? 9000 : 300);
-    char *text = keyspace_open_string(keyspace, &access, key, size);
+    char *text = keyspace_open_string(keyspace, &access, key, size - 1, 1);
     text[size - 1] = 'e';
     one->exists = true;
     while (one->text.size < size) buffer_append_byte(&one->text, '\0');
@@ -357,7 +357,7 @@ START_TEST(encodings_are_those_that_valkey_reports)
     keyspace_append(keyspace, &access, &key, BYTES("77"));
     ck_assert_str_eq(encoding("k"), "int");
     keyspace_delete(keyspace, &access, &key);
-    memcpy(keyspace_open_string(keyspace, &access, &key, 3), "123", 3);
+    memcpy(keyspace_open_string(keyspace, &access, &key, 0, 3), "123", 3);
     ck_assert_str_eq(encoding("k"), "raw");
     keyspace_put_integer(keyspace, &access, &key, 7);
     ck_assert_str_eq(encoding("k"), "int");
@@ -820,7 +820,7 @@ END_TEST
 START_TEST(a_large_value_becomes_garbage)
 {
     struct key key = key_of(0, "k");
-    keyspace_open_string(keyspace, &access, &key, 8 * MIB);
+    keyspace_open_string(keyspace, &access, &key, 0, 8 * MIB);
     keyspace_delete(keyspace, &access, &key);
     struct garbage *garbage = keyspace_garbage_take(keyspace);
     ck_assert_uint_eq(garbage_count(garbage), 1);

@@ -111,3 +111,26 @@ TEST(a_proxy_shows_in_the_fields_that_it_adds)
     for (size_t i = 0; i < COUNT_OF(added); i++) ck_assert(is_forwarded(added[i]));
     for (size_t i = 0; i < COUNT_OF(others); i++) ck_assert(!is_forwarded(others[i]));
 }
+
+static void expect_login(const char *value, const char *login)
+{
+    char request[4 * HTTP_LOGIN_MAX];
+    snprintf(request, sizeof(request), "GET / HTTP/1.1\r\nauthorization: %s\r\n\r\n", value);
+    ck_assert_int_eq(parse(request), HTTP_COMPLETE);
+    ck_assert_msg(bytes_equal(bytes_of(head.login.text, head.login.size), bytes_text(login)), "%s",
+                  value);
+}
+
+TEST(a_basic_login_is_decoded_and_any_other_is_none)
+{
+    expect_login("Basic YTpi", "a:b");
+    expect_login("basic  YTpiYw==", "a:bc");
+    expect_login("Basic YTpiYw", "a:bc");
+    expect_login("Basic YTr7//4=", "a:\xfb\xff\xfe");
+    expect_login("Basic", "");
+    expect_login("Basic YT*i", "");
+    expect_login("Bearer YTpi", "");
+    char overlong[2 * HTTP_LOGIN_MAX] = "Basic ";
+    memset(overlong + 6, 'Y', sizeof(overlong) - 7);
+    expect_login(overlong, "");
+}

@@ -4,9 +4,12 @@
 #include "base/buffer.h"
 #include <arpa/inet.h>
 #include <check.h>
+#include <netinet/tcp.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/time.h>
 #include <unistd.h>
 
 #define EVENTS 64
@@ -459,6 +462,40 @@ START_TEST(what_stands_behind_urgent_data_does_not_wait_for_more)
 }
 END_TEST
 
+static void ignore_signal(int number)
+{
+    (void)number;
+}
+
+/* While a signal is pending, a read that begins at urgent data finds nothing. */
+START_TEST(what_stands_behind_urgent_data_arrives_among_signals)
+{
+    struct world world = world_create(_i);
+    int client = client_of(&world, 1), yes = 1;
+    ck_assert_int_eq(setsockopt(client, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes)), 0);
+    struct sigaction action = { .sa_handler = ignore_signal, .sa_flags = SA_RESTART };
+    ck_assert_int_eq(sigaction(SIGALRM, &action, NULL), 0);
+    struct itimerval often = { .it_interval.tv_usec = 200, .it_value.tv_usec = 200 }, never = { 0 };
+    ck_assert_int_eq(setitimer(ITIMER_REAL, &often, NULL), 0);
+    for (int round = 0; round < 5000; round++) {
+        ck_assert_int_eq(send(client, "abc!", 4, MSG_OOB), 4);
+        ck_assert_int_eq(send(client, "def", 3, 0), 3);
+        size_t size = 0;
+        /* Each signal ends a wait. */
+        for (int waits = 0; size < 6 && waits < 50000; waits++) {
+            struct loop_event events[EVENTS];
+            size_t count = loop_wait(world.loop, 100, events, EVENTS);
+            for (size_t i = 0; i < count; i++)
+                if (events[i].type == LOOP_RECEIVED) size += events[i].bytes.size;
+        }
+        ck_assert_uint_eq(size, 6);
+    }
+    ck_assert_int_eq(setitimer(ITIMER_REAL, &never, NULL), 0);
+    close(client);
+    loop_destroy(world.loop);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("os/loop");
@@ -480,6 +517,7 @@ int main(void)
     tcase_add_test(loop, a_loop_without_a_ring_says_why);
     tcase_add_loop_test(loop, who_sends_much_leaves_the_others_their_turn, 0, 4);
     tcase_add_loop_test(loop, what_stands_behind_urgent_data_does_not_wait_for_more, 0, 2);
+    tcase_add_loop_test(loop, what_stands_behind_urgent_data_arrives_among_signals, 0, 2);
     suite_add_tcase(suite, loop);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);

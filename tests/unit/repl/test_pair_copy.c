@@ -8,7 +8,6 @@
 #define KEPT          "1:7:0:0:0:900000:0:5:1"
 #define NO_LOSS       "1:7:0:0:0:990000:0:5:0"
 #define LOSS          "1:7:3:950000:0:990000:0:5:0"
-#define LOSS_BY_0_5   "1:7:3:1:0:990000:0"
 #define MOVED         "1:9:0:0:0:990000:0:5:0"
 #define MOVED_LOSS    "1:9:3:950000:0:990000:0:5:0"
 #define LOSS_OF_OTHER "1:7:3:0:0:990000:0:5:0"
@@ -84,12 +83,6 @@ static const struct row {
     /* Neither a switch nor an old mark from old disks overrules a copy. */
     { "2:7:0:0:4:9:0:4:0", NULL, "ba", 500, DATA_FROM_FILES, LOSS, COPY_OLDER_FILES },
     { "2:7:0:0:0:9:0:5:0", NULL, "cb", 500, DATA_FROM_FILES, NO_LOSS, COPY_OLDER_FILES },
-    /* An active cluster of release 0.5. */
-    { COPY, NULL, "ba", 999,  DATA_UNTOLD,         NO_LOSS,       COPY_LAST_MOMENTS },
-    { COPY, NULL, "ba", 999,  DATA_UNTOLD,         LOSS_BY_0_5,   COPY_LAST_MOMENTS },
-    { COPY, NULL, "ba", 799,  DATA_UNTOLD,         NO_LOSS,       COPY_LONG_GAP },
-    { COPY, NULL, "b0", 0,    DATA_UNTOLD,         LOSS_BY_0_5,   COPY_LOSS_RECORDED },
-    { COPY, NULL, "b0", 0,    DATA_UNTOLD,         NO_LOSS,       COPY_INCOMPARABLE },
     /* clang-format on */
 };
 
@@ -103,7 +96,7 @@ static enum copy_verdict decide(const struct row *row, bool has_data, bool accep
         own.heartbeat = pair_heartbeat_merge(&own.heartbeat, &imported);
     }
     struct active_data active = { .former_end = row->ids[1] == '0' ? -1 : row->offset + 1,
-                                  .id_wall_ms = row->origin == DATA_UNTOLD ? 0 : 950000,
+                                  .id_wall_ms = 950000,
                                   .origin = row->origin,
                                   .loaded_offset = row->offset,
                                   .heartbeat = pair_heartbeat_parse(bytes_text(row->active)) };

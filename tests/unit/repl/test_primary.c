@@ -803,7 +803,6 @@ END_TEST
 /* ---- a history that Redis has written ---- */
 
 #define OF_VALKEY  "REPLCONF capa eof capa psync2 version 9.1.2"
-#define OF_EIR_0_5 "REPLCONF capa eof capa psync2 capa eir-redis version 9.1.2"
 #define OF_EIR     "REPLCONF capa eof capa psync2 capa eir-redis capa eir-redis-8.10 version 9.1.2"
 #define OF_REDIS_7 "REPLCONF capa eof capa psync2"
 #define OF_REDIS_8 "REPLCONF capa eof capa psync2 capa rdb-channel-repl"
@@ -845,14 +844,14 @@ static struct player *join_at(const char *handshake, const char *its_id, int64_t
 
 START_TEST(after_redis_only_older_replicas_need_a_full_sync)
 {
-    const char *handshakes[] = { OF_VALKEY, OF_EIR_0_5, OF_EIR, OF_REDIS_7, OF_REDIS_8 };
+    const char *handshakes[] = { OF_VALKEY, OF_EIR, OF_REDIS_7, OF_REDIS_8 };
     follow_redis();
     if (_i & 1) apply_redis_write(); /* else they may have skipped one before we came */
     int64_t offset = _i & 2 ? 100 : backlog_lineage(backlog)->offset;
     promote();
     for (size_t i = COUNT_OF(handshakes); i-- > 0;) {
         struct player *player = join_at(handshakes[i], REDIS_ID, offset);
-        ck_assert_int_eq(state_of(player), i <= 1 ? FOLLOWER_WAITING : FOLLOWER_ONLINE);
+        ck_assert_int_eq(state_of(player), i == 0 ? FOLLOWER_WAITING : FOLLOWER_ONLINE);
         if (_i & 4) flush(); /* the end is marked before the older one comes */
     }
 }

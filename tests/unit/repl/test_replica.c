@@ -206,8 +206,10 @@ START_TEST(a_full_sync_goes_as_in_a_transcript_of_valkey)
     expect_said(BYTES("*1\r\n$4\r\nPING\r\n"));
     receive(BYTES("+PONG\r\n"));
     expect_said(BYTES("*3\r\n$8\r\nREPLCONF\r\n$14\r\nlistening-port\r\n$4\r\n5002\r\n"
-                      "*15\r\n$8\r\nREPLCONF\r\n$4\r\ncapa\r\n$3\r\neof\r\n"
-                      "$4\r\ncapa\r\n$6\r\npsync2\r\n$4\r\ncapa\r\n$9\r\neir-redis\r\n"
+                      "*17\r\n$8\r\nREPLCONF\r\n$4\r\ncapa\r\n$3\r\neof\r\n"
+                      "$4\r\ncapa\r\n$6\r\npsync2\r\n"
+                      "$4\r\ncapa\r\n$13\r\neir-release:7\r\n"
+                      "$4\r\ncapa\r\n$9\r\neir-redis\r\n"
                       "$4\r\ncapa\r\n$14\r\neir-redis-8.10\r\n"
                       "$4\r\ncapa\r\n$8\r\neir-json\r\n$4\r\ncapa\r\n$9\r\neir-bloom\r\n"
                       "$4\r\ncapa\r\n$16\r\neir-back-lengths\r\n"
@@ -265,11 +267,12 @@ START_TEST(everything_that_is_configured_is_said_in_order)
         BYTES("*3\r\n$4\r\nAUTH\r\n$4\r\nrepl\r\n$6\r\nsecret\r\n"
               "*3\r\n$8\r\nREPLCONF\r\n$14\r\nlistening-port\r\n$4\r\n5002\r\n"
               "*3\r\n$8\r\nREPLCONF\r\n$10\r\nip-address\r\n$7\r\n1.2.3.4\r\n"
-              "*19\r\n$8\r\nREPLCONF\r\n$4\r\ncapa\r\n$3\r\neof\r\n$4\r\ncapa\r\n$6\r\npsync2\r\n"
+              "*21\r\n$8\r\nREPLCONF\r\n$4\r\ncapa\r\n$3\r\neof\r\n$4\r\ncapa\r\n$6\r\npsync2\r\n"
+              "$4\r\ncapa\r\n$13\r\neir-release:7\r\n"
               "$4\r\ncapa\r\n$9\r\neir-redis\r\n$4\r\ncapa\r\n$14\r\neir-redis-8.10\r\n"
               "$4\r\ncapa\r\n$8\r\neir-json\r\n$4\r\ncapa\r\n$9\r\neir-bloom\r\n"
               "$4\r\ncapa\r\n$16\r\neir-back-lengths\r\n"
-              "$4\r\ncapa\r\n$17\r\nskip-rdb-checksum\r\n$4\r\ncapa\r\n$13\r\neir-functions\r\n"
+              "$4\r\ncapa\r\n$13\r\neir-functions\r\n$4\r\ncapa\r\n$17\r\nskip-rdb-checksum\r\n"
               "*3\r\n$8\r\nREPLCONF\r\n$7\r\nversion\r\n$5\r\n9.1.2\r\n"
               "*3\r\n$8\r\nREPLCONF\r\n$19\r\nSET-CLUSTER-NODE-ID\r\n"
               "$40\r\n0123456789abcdef0123456789abcdef01234567\r\n"));

@@ -98,7 +98,7 @@ TEST(an_old_key_of_redis_has_the_narrow_hash_and_a_power_of_two_of_bits)
 
 TEST(the_default_keys_have_the_sizes_that_their_modules_report)
 {
-    struct bloom_limits limits = bloom_client_limits(&value_rules_preset.bloom);
+    struct bloom_limits limits = bloom_client_limits(&value_rules_preset.bloom, BLOOM_VALKEY);
     struct bloom_shape shape = shape_of(BLOOM_VALKEY, 0.01, 2);
     enum bloom_fault obstacle;
     ck_assert_uint_eq(bloom_capacity_max(&shape, 100, &limits, &obstacle), 26214300);
@@ -112,48 +112,76 @@ TEST(the_default_keys_have_the_sizes_that_their_modules_report)
 
 /* ---- Rates ---- */
 
-#define PROBES 400000
+/* So many false positives are expected in each measurement, which is then exact to about 7 %. */
+#define EXPECTED_HITS 200
 
-/* `most` is the measured rate that is allowed, in multiples of the requested one. It is above 1
- * where the module's own sizes ask for that: see docs/bloom.md. */
 static const struct {
-    enum bloom_kind kind;
+    double rate;
+    uint64_t capacity;
     uint32_t expansion;
-    uint64_t capacity, count;
-    double rate, most;
+    uint64_t filter_count; /* that are filled */
 } rates[] = {
-    { BLOOM_REDIS, 2, 50000, 50000, 0.01, 1 },     { BLOOM_REDIS, 2, 50000, 50000, 0.001, 1 },
-    { BLOOM_REDIS, 2, 50000, 50000, 0.1, 1 },      { BLOOM_REDIS, 2, 10000, 70000, 0.01, 1 },
-    { BLOOM_REDIS, 2, 100, 51100, 0.01, 1 },       { BLOOM_REDIS, 0, 50000, 50000, 0.01, 1.05 },
-    { BLOOM_VALKEY, 0, 50000, 50000, 0.01, 1.05 }, { BLOOM_VALKEY, 2, 10000, 70000, 0.01, 2 },
-    { BLOOM_VALKEY, 2, 100, 51100, 0.01, 2 },
+    { 0.25, 5, 1, 20 },   { 0.25, 5000, 0, 1 }, { 0.1, 1, 2, 8 },      { 0.01, 100, 2, 7 },
+    { 0.01, 1, 2, 7 },    { 0.01, 2, 1, 12 },   { 0.01, 20000, 0, 1 }, { 0.01, 2000, 4, 3 },
+    { 0.001, 100, 2, 5 }, { 0.001, 3, 0, 1 },   { 0.001, 10, 1, 6 },   { 0.0001, 100, 2, 2 },
 };
 
-TEST_LOOP(no_item_is_missing_and_false_positives_keep_their_rate, 0, COUNT_OF(rates))
+TEST_LOOP(no_item_is_missing_and_false_positives_keep_their_rate, 0, 2 * COUNT_OF(rates))
 {
-    struct bloom *bloom =
-        create(shape_of(rates[_i].kind, rates[_i].rate, rates[_i].expansion), rates[_i].capacity);
-    size_t found = 0;
-    for (uint64_t i = 0; i < rates[_i].count; i++) add(bloom, item_of("in:", i));
-    for (uint64_t i = 0; i < rates[_i].count; i++) ensure(bloom_contains(bloom, item_of("in:", i)));
-    for (uint64_t i = 0; i < PROBES; i++) found += bloom_contains(bloom, item_of("out:", i));
-    ck_assert_double_le((double)found / PROBES, rates[_i].most * rates[_i].rate);
+    size_t row = (size_t)_i / 2;
+    struct bloom_shape shape = shape_of(_i % 2, rates[row].rate, rates[row].expansion);
+    uint64_t capacity = rates[row].capacity, count = 0, found = 0;
+    ck_assert_int_eq(bloom_fit(&shape, &capacity), BLOOM_OK);
+    struct bloom *bloom = create(shape, capacity);
+    const struct bloom_sums *sums = bloom_sums(bloom);
+    while (sums->filter_count < rates[row].filter_count || sums->count < sums->capacity)
+        add(bloom, item_of("in:", count++));
+    for (uint64_t i = 0; i < count; i++) ensure(bloom_contains(bloom, item_of("in:", i)));
+    for (uint64_t i = 0; i < (uint64_t)(EXPECTED_HITS / rates[row].rate); i++)
+        found += bloom_contains(bloom, bytes_of(&i, sizeof(i)));
+    ck_assert_uint_le(found, EXPECTED_HITS * 5 / 4);
     bloom_destroy(bloom);
+}
+
+TEST(a_key_that_keeps_its_rate_is_made_as_it_was_asked_for)
+{
+    static const uint64_t capacities[] = { 100, 1000, 1000000, 1000000000 };
+    for (size_t i = 0; i < COUNT_OF(capacities); i++) {
+        struct bloom_shape shape = shape_of(BLOOM_REDIS, 0.01, 2);
+        uint64_t capacity = capacities[i];
+        ck_assert_int_eq(bloom_fit(&shape, &capacity), BLOOM_OK);
+        ck_assert_uint_eq(capacity, capacities[i]);
+        ck_assert_double_eq(shape.rate, 0.01);
+    }
+}
+
+TEST(the_rates_of_all_filters_add_up_to_the_requested_one_at_any_ratio)
+{
+    static const double ratios[] = { 0.01, 0.5, 0.9, 0.999 };
+    for (size_t i = 0; i < COUNT_OF(ratios); i++) {
+        struct bloom_shape shape = shape_of(BLOOM_VALKEY, 0.01, 1);
+        uint64_t capacity = 10000;
+        double sum = 0;
+        shape.ratio = ratios[i];
+        ck_assert_int_eq(bloom_fit(&shape, &capacity), BLOOM_OK);
+        for (uint64_t index = 0; index < 10000; index++) sum += bloom_rate_at(&shape, index);
+        ck_assert_double_le(sum, 0.0101);
+    }
 }
 
 /* ---- Limits ---- */
 
 TEST(a_filter_beyond_a_limit_takes_no_memory)
 {
-    struct bloom_limits limits = bloom_client_limits(&value_rules_preset.bloom);
     struct bloom *bloom;
     memory_peak_reset();
     size_t before = memory_used();
     for (enum bloom_kind kind = 0; kind < BLOOM_KIND_COUNT; kind++) {
         struct bloom_shape shape = shape_of(kind, 0.01, 2);
-        ck_assert_int_eq(bloom_create(&shape, 1 << 28, &limits, &bloom), BLOOM_TOO_LARGE);
+        struct bloom_limits limits = bloom_client_limits(&value_rules_preset.bloom, kind);
+        ck_assert_int_eq(bloom_create(&shape, 1 << 29, &limits, &bloom), BLOOM_TOO_LARGE);
         ck_assert_int_eq(bloom_create(&shape, INT64_MAX, &BLOOM_LIMITS_WIDEST, &bloom),
-                         BLOOM_TOO_LARGE);
+                         BLOOM_NOT_STORABLE);
         ck_assert_ptr_null(bloom);
         ck_assert_uint_eq(bloom_totals_read(kind).count, 0);
     }
@@ -162,7 +190,7 @@ TEST(a_filter_beyond_a_limit_takes_no_memory)
 
 TEST_LOOP(a_key_that_cannot_grow_stays_as_it_was, 0, BLOOM_KIND_COUNT)
 {
-    struct bloom_limits limits = bloom_client_limits(&value_rules_preset.bloom);
+    struct bloom_limits limits = bloom_client_limits(&value_rules_preset.bloom, _i);
     struct bloom *bloom = create(shape_of(_i, 0.01, 1), 1);
     enum bloom_fault fault;
     while ((fault = bloom_grow(bloom, &limits)) == BLOOM_OK) continue;

@@ -29,7 +29,7 @@ if [ -z "${DIRECTORY:-}" ]; then
 else
     has_failed=''
     if ! result=$(back_up "$DIRECTORY" --cluster-keep "$KEEP" --json); then
-        # A backup that has lost half the keys is complete too. It is uploaded, and then record.sh fails the Job.
+        # If only the removal of older backups has failed, the new one is uploaded, and then record.sh fails the Job.
         printf '%s\n' "$result" | grep -q '"complete": *true' || fail "$result"
         has_failed=yes
     fi

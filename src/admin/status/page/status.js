@@ -11,6 +11,8 @@ const MAP_RUNS_MAX = 512; // a slot map with more runs is drawn in so many cells
 const LARGE_NODES = 16; // from so many nodes on there are an overview and filters
 const EVENTS_FOLDED = 8;
 const WORK_ROWS_MAX = 12;
+const INDEXES_FOLDED = 12;
+const RANGES_FOLDED = 8;
 const LINKS_MAX = 5;
 const HUES = 6;
 const GRAPH_MS = 300000;
@@ -25,7 +27,8 @@ const STANDBY_AGE_MAX_MS = 30000;
 const LEVELS = ["ok", "unknown", "changing", "warning", "critical"];
 
 const view = { status: null, failure: null, isPaused: false, showsAllEvents: false,
-               samples: [], finding: null };
+               showsAllIndexes: false, showsAllRanges: false, samples: [], finding: null,
+               owners: null, login: null, hasLoginFailed: false };
 
 // ---- elements ----
 
@@ -107,13 +110,6 @@ const moment = (ms, nowMs) =>
   when(ms, nowMs) + (isSameDay(ms, nowMs) ? `.${String(ms % 1000).padStart(3, "0")}` : "");
 const nanoseconds = ns => scaled(ns, 1000, [" ns", " µs", " ms", " s"]);
 const milliseconds = ms => (ms < 120000 ? scaled(ms, 1000, [" ms", " s"]) : duration(ms));
-
-function rangesText(ranges, slotCount) {
-  const shown = ranges.slice(0, 3);
-  const text = shown.map(([first, last]) => (first === last ? first : `${first}–${last}`));
-  const isWhole = sum(shown, ([first, last]) => last - first + 1) >= slotCount;
-  return text.join(", ") + (isWhole ? "" : ", …");
-}
 
 // A node that has met no other does not know its own IP address.
 const nameOf = node =>
@@ -269,16 +265,25 @@ function showFrame({ status, cluster, nodes }) {
   patch(byId("version"), `Eir ${status.version}`);
 }
 
-// A sum over nodes of which some have not reported is a lower bound.
-function total(nodes, of, format) {
-  const known = nodes.filter(node => node.stats);
-  if (known.length === 0 && nodes.length > 0) return h("small", {}, "unknown");
-  return (known.length < nodes.length ? "≥ " : "") + format(sum(known, node => of(node.stats)));
+// Notes when slots last changed their owners.
+function noteOwners({ nodes, time }) {
+  const key = nodes.filter(node => node.slot_count > 0)
+    .map(node => `${node.shard}:${node.slot_count}`).sort().join();
+  if (view.owners?.key !== key) view.owners = { key, time: view.owners ? time : 0 };
 }
 
-// A replica of release 0.3 counts its primary's stream among its commands.
-const withClients = ({ cluster, nodes }) =>
-  (cluster ? nodes.filter(node => node.slot_count > 0 || node.stats?.details) : [nodes[0]]);
+// Nodes report at different times, so keys that change their owner may count twice, or not at all.
+const areSumsRough = ({ status, cluster, nodes, moves }) =>
+  moves.length > 0 || (cluster?.plan?.state === "changing" && cluster.plan.slots_to_move > 0) ||
+  nodes.some(node => node.stats && status.time - node.stats.age_ms <= view.owners.time + POLL_MS);
+
+// A sum over nodes of which some have not reported is a lower bound.
+function total(nodes, of, format, isRough = false) {
+  const known = nodes.filter(node => node.stats);
+  if (known.length === 0 && nodes.length > 0) return h("small", {}, "unknown");
+  const sign = known.length < nodes.length ? "≥ " : isRough ? "≈ " : "";
+  return sign + format(sum(known, node => of(node.stats)));
+}
 
 const running = ({ cluster, nodes }) =>
   (cluster ? nodes.filter(node => !isMissing(node)) : [nodes[0]]);
@@ -299,7 +304,9 @@ function showTotals(model) {
     ["Uptime", duration(own.uptime_s * 1000)],
     ["Clients", amount(own.clients)],
   ];
-  figures.push(["Keys", total(owners, stats => stats.keys, amount)]);
+  const isRough = areSumsRough(model);
+  figures.push(["Keys", [total(owners, stats => stats.keys, amount, isRough),
+                         isRough && h("small", {}, " while slots move")]]);
   patch(byId("totals"), figures.map(([name, value]) =>
     h("div", {}, h("dt", {}, name), h("dd", {}, value))));
 }
@@ -319,7 +326,7 @@ function collectSample(status) {
     time < status.time && time >= status.time - GRAPH_MS);
   view.samples.push({
     time: status.time,
-    requests: sum(withClients(status), node => node.stats?.commands_per_s ?? 0),
+    requests: sum(running(status), node => node.stats?.commands_per_s ?? 0),
     errors: sum(detailed, stats => stats.details.errors_per_s),
     latency: timed > 0 ? busyNs / timed : null,
     memory: sum(all, stats => stats.used_bytes),
@@ -342,7 +349,7 @@ function lineOf(samples, key, top, spanMs) {
 
 function showGraphs(model) {
   const { samples } = view;
-  const sums = { requests: total(withClients(model), stats => stats.commands_per_s, amount),
+  const sums = { requests: total(running(model), stats => stats.commands_per_s, amount),
                  memory: total(running(model), stats => stats.used_bytes, bytes) };
   const minutes = Math.ceil((samples.at(-1).time - samples[0].time) / 60000) || 1;
   patch(byId("graphs"), GRAPHS.map(([key, name, format]) => {
@@ -485,30 +492,62 @@ function showWork(model) {
 
 // ---- search indexes ----
 
-const isAmiss = index => index.missing_at.length + index.differs_at.length > 0;
-
-function indexRow(index, nodes) {
-  const at = (what, ids) => ids.length > 0 && [
-    `; ${what} at `,
-    ids.slice(0, LINKS_MAX).map((id, i) => [i > 0 && ", ", named(nodes.find(n => n.id === id))]),
-    ids.length > LINKS_MAX && ` and ${ids.length - LINKS_MAX} more`];
-  const bound = index.complete ? "" : "at least ";
-  return h("li", {},
-    h("span", {}, mark(isAmiss(index) ? "warning" : "ok"), h("b", {}, index.name ?? "An index"),
-      index.db > 0 && ` in database ${index.db}`,
-      at("missing", index.missing_at), at("defined differently", index.differs_at)),
-    h("span", {}, `${bound}${amount(index.documents)} document${index.documents === 1 ? "" : "s"}`),
-    h("span", {}, `${bound}${bytes(index.bytes)}`));
+// Returns what is not well with an index, as pairs of a level and a text.
+function troublesOf(index, model) {
+  const at = (level, what, ids) => ids.length > 0 && [level, [
+    `${what} `, ids.slice(0, LINKS_MAX).map((id, i) => [i > 0 && ", ", named(model.byId.get(id))]),
+    ids.length > LINKS_MAX && ` and ${ids.length - LINKS_MAX} more`]];
+  const silent = index.complete ? []
+    : model.nodes.filter(node => node.slot_count > 0 && (!node.stats || node.stats.loading));
+  const isAway = node => isMissing(node) || node.stats?.loading;
+  return [
+    at("critical", "missing at", index.missing_at),
+    at("critical", "defined differently at", index.differs_at),
+    at("critical", "lacks the shard of", silent.filter(isAway).map(node => node.id)),
+    index.state === "paused" && ["critical", "paused for want of memory"],
+    index.state === "building" && ["changing", "being built"],
+    index.failures > 0 && ["warning", `has rejected keys ${plural(index.failures, "time")}`],
+    at("unknown", "no figures from", silent.filter(node => !isAway(node)).map(node => node.id)),
+  ].filter(Boolean);
 }
 
-function showIndexes({ status }) {
-  const indexes = status.indexes ?? [];
-  const sorted = [...indexes.filter(isAmiss), ...indexes.filter(index => !isAmiss(index))];
-  const hidden = sorted.length - WORK_ROWS_MAX;
-  byId("indexes-section").hidden = indexes.length === 0;
-  patch(byId("indexes-note"), indexes[0]?.name === null && "eir-cli --cluster check names them");
-  patch(byId("indexes"), sorted.slice(0, WORK_ROWS_MAX).map(index => indexRow(index, status.nodes)),
-        hidden > 0 && h("li", {}, h("span", {}, `and ${hidden} more`)));
+function indexRow({ index, troubles, rank }, isRough) {
+  const sign = !index.complete ? "≥ " : isRough ? "≈ " : "";
+  return h("li", {},
+    h("span", {}, mark(LEVELS[rank]), h("b", {}, h("bdi", {}, index.name ?? "An index")),
+      index.db > 0 && ` in database ${index.db}`,
+      troubles.map(([, text], place) => [place > 0 ? "; " : ": ", text])),
+    h("span", {}, `${sign}${amount(index.documents)} document${index.documents === 1 ? "" : "s"}`),
+    h("span", {}, `${sign}${bytes(index.bytes)}`));
+}
+
+// The indexes whose queries fail come first, and then the largest.
+function showIndexes(model) {
+  const all = model.status.indexes.map(index => {
+    const troubles = troublesOf(index, model);
+    const rank = Math.max(0, ...troubles.map(([level]) => LEVELS.indexOf(level)));
+    return { index, troubles, rank, fails: LEVELS[rank] === "critical" };
+  }).sort((a, b) => b.fails - a.fails || b.index.bytes - a.index.bytes);
+  byId("indexes-section").hidden = all.length === 0;
+  byId("index-filter").hidden = all.length <= INDEXES_FOLDED;
+  byId("login").hidden = all.every(({ index }) => index.name !== null);
+  patch(byId("login-note"), view.hasLoginFailed ? "That login shows no names."
+    : "A name is shown to users who may read the index.",
+        location.protocol === "http:" && " This connection is not encrypted.");
+
+  const plain = text => text.normalize().toLowerCase();
+  const word = byId("index-filter").hidden ? "" : plain(byId("index-filter").value.trim());
+  const found = all.filter(({ index }) => plain(index.name ?? "").includes(word));
+  // A small index that is being built or has rejected keys stays in sight.
+  const few = found.filter((row, place) => place < INDEXES_FOLDED || (row.rank > 1 && !row.fails));
+  const rows = view.showsAllIndexes ? found : few;
+  patch(byId("indexes-note"), all.length > 1 && `${integer(all.length)}, largest first`);
+  byId("more-indexes").hidden = few.length === found.length;
+  patch(byId("more-indexes"),
+        view.showsAllIndexes ? "Show fewer" : `Show ${integer(found.length - few.length)} more`);
+  const isRough = areSumsRough(model);
+  patch(byId("indexes"), rows.map(row => indexRow(row, isRough)),
+        rows.length === 0 && h("li.empty", {}, "No index matches"));
 }
 
 // ---- hot keys ----
@@ -517,7 +556,7 @@ function showHotKeys({ status }) {
   const keys = status.hot_keys ?? [];
   byId("hot-section").hidden = keys.length === 0;
   patch(byId("hot"), keys.map(({ key, db, commands_per_s: rate }) => h("li", {},
-    h("span", {}, h("b", {}, key), db > 0 && ` in database ${db}`),
+    h("span", {}, h("b", {}, h("bdi", {}, key)), db > 0 && ` in database ${db}`),
     meter(rate / Math.max(keys[0].commands_per_s, 1), { "aria-hidden": "true" }),
     h("span", {}, `${amount(rate)} commands/s`))));
 }
@@ -533,7 +572,7 @@ const nothing = h("span.muted", {}, "–");
 function unknown(node, model) {
   const why = isMissing(node) ? "The node does not answer"
     : !model.cluster ? "Only the nodes of a cluster report to each other"
-    : node.eir ? "The node has not reported; releases before 0.3 never do"
+    : node.eir ? "The node has not reported"
     : "Valkey nodes do not report this";
   return h("small", { title: why }, "unknown");
 }
@@ -556,7 +595,6 @@ function memoryOf(stats) {
 }
 
 function persistenceOf({ details }, model) {
-  if (!details) return h("small", { title: "Release 0.3 does not report this" }, "unknown");
   const kinds = [details.aof && "AOF", details.snapshots && "RDB"].filter(Boolean);
   const age = details.last_backup && duration(Math.max(model.status.time - details.last_backup, 0));
   return [kinds.join(", ") || "None", " ",
@@ -607,12 +645,20 @@ function nodeRows(node, shard, model) {
   ];
 }
 
+function rangesOf({ ranges }) {
+  const shown = view.showsAllRanges ? ranges : ranges.slice(0, RANGES_FOLDED);
+  const hidden = ranges.length - shown.length;
+  return [shown.map(([first, last]) => (first === last ? first : `${first}–${last}`)).join(", "),
+          ranges.length > RANGES_FOLDED && [" ", h("button", { type: "button" },
+            hidden > 0 ? `Show ${integer(hidden)} more` : "Show fewer")]];
+}
+
 function shardTitle(shard, model) {
   const count = shard.head.slot_count;
   if (model.cluster.client_mode === "standalone") return h("b", {}, "Primary and replicas");
   return [h(`span.number.${shard.hue}`, {}), h("b", {}, `Shard ${shard.number}`), " ",
           h("span.muted", {}, count === 0 ? "no slots"
-            : `${plural(count, "slot")}: ${rangesText(shard.ranges, count)}`)];
+            : [`${plural(count, "slot")}: `, rangesOf(shard)])];
 }
 
 // A shard is shown whole if one of its nodes matches.
@@ -751,7 +797,11 @@ function show() {
 // Returns the status, or else why there is none.
 async function fetchStatus() {
   try {
-    const response = await fetch("status.json", { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const headers = view.login ? { Authorization: view.login } : {};
+    const response =
+      await fetch("status.json", { headers, signal: AbortSignal.timeout(TIMEOUT_MS) });
+    // A proxy in front of the node wants its own login in that field.
+    if (response.status === 401) view.login = null;
     if (response.ok) return { status: await response.json(), failure: null };
     if (response.status === 403)
       return { failure: { summary: "This node refuses the page", detail: await response.text() } };
@@ -767,11 +817,14 @@ async function fetchStatus() {
 // A page in a background tab, or a paused one, asks nothing.
 async function poll() {
   if (!view.isPaused && !document.hidden) {
+    const { login } = view;
     const outcome = await fetchStatus();
     if (!view.isPaused) Object.assign(view, outcome);
     if (!view.isPaused && outcome.status) {
       collectSample(outcome.status);
       noteFinding(outcome.status);
+      noteOwners(outcome.status);
+      if (login) view.hasLoginFailed = outcome.status.indexes.every(index => index.name === null);
     }
   }
   setTimeout(poll, POLL_MS);
@@ -794,5 +847,16 @@ onClick("overview", () => {
   byId("filter").value = ""; // the link's shard must be in the table
   byId("troubled").checked = false;
 });
+onClick("more-indexes", () => (view.showsAllIndexes = !view.showsAllIndexes));
+onClick("nodes", ({ target }) => {
+  if (target.matches("button")) view.showsAllRanges = !view.showsAllRanges;
+});
 byId("filters").addEventListener("input", show);
+byId("index-filter").addEventListener("input", show);
+byId("login").addEventListener("submit", event => {
+  event.preventDefault();
+  const text = new TextEncoder().encode(`${byId("user").value.trim()}:${byId("password").value}`);
+  view.login = `Basic ${btoa(String.fromCharCode(...text))}`;
+  event.target.reset();
+});
 poll();

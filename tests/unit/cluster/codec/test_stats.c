@@ -4,14 +4,13 @@
 
 TEST_LOOP(the_page_port_the_standby_and_the_indexes_are_independent, 0, 8)
 {
-    struct node_stats read, sent = { .has_details = true, .has_standby = _i & 1 };
+    struct node_stats read, sent = { .has_standby = _i & 1 };
     sent.details.page_port = _i & 2 ? 9121 : 0;
     sent.indexes = _i & 4 ? BYTES("shares") : BYTES_EMPTY;
     if (sent.has_standby) sent.standby = (struct standby_stats){ 4, true, 500, "full", "refused" };
     struct buffer message = { 0 };
     struct bytes events;
     stats_write_answer(&sent, BYTES(""), &message);
-    /* With none, the message is that of release 0.4, which accepts nothing after its end. */
     if (_i == 0) ck_assert_uint_eq(message.size, 113);
     ck_assert_int_eq(stats_read_answer(buffer_bytes(&message), &read, &events), ERR_NONE);
     ck_assert_uint_eq(read.details.page_port, sent.details.page_port);
@@ -25,7 +24,7 @@ TEST_LOOP(the_page_port_the_standby_and_the_indexes_are_independent, 0, 8)
 
 TEST(an_unknown_standby_state_is_refused)
 {
-    struct node_stats stats = { .has_details = true, .has_standby = true };
+    struct node_stats stats = { .has_standby = true };
     stats.standby.state = STATS_STANDBY_STATES;
     struct buffer message = { 0 };
     struct bytes events;

@@ -232,7 +232,8 @@ static struct cluster_message *encode_and_decode(struct cluster_message *message
 START_TEST(our_own_header_travels_in_the_reserved_bytes)
 {
     struct eir_header eir = { .is_present = true,
-                              .capabilities = 0x8001,
+                              .release = 7,
+                              .has_indexes = true,
                               .flags = EIR_PROMISE,
                               .incarnation = 0xdeadbeefcafef00d,
                               .cluster_id = 99,
@@ -243,12 +244,14 @@ START_TEST(our_own_header_travels_in_the_reserved_bytes)
     struct buffer buffer = { 0 };
     wire_encode(message, &buffer);
     ck_assert_uint_eq(buffer.size, WIRE_HEADER_SIZE);
-    ck_assert_mem_eq(buffer.data + 2216, "Ei\1", 3);
+    ck_assert_mem_eq(buffer.data + 2216, "Ei\x10", 3);
+    ck_assert_mem_eq(buffer.data + 2220, "\xfb\xff", 2); /* all that 0.6 asks for, but heartbeats */
     buffer_fini(&buffer);
 
     message = encode_and_decode(message);
     ck_assert(message->eir.is_present);
-    ck_assert_uint_eq(message->eir.capabilities, eir.capabilities);
+    ck_assert_uint_eq(message->eir.release, 7);
+    ck_assert(message->eir.has_indexes && !message->eir.has_heartbeats);
     ck_assert_uint_eq(message->eir.flags, eir.flags);
     ck_assert_uint_eq(message->eir.incarnation, eir.incarnation);
     ck_assert_uint_eq(message->eir.cluster_id, eir.cluster_id);

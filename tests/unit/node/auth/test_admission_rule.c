@@ -4,14 +4,14 @@
 
 #include "lib/unit.h"
 
-#define COMBINATIONS (3 * 3 * 1024)
+#define COMBINATIONS (3 * 2 * 1024)
 
 static struct admission_facts facts_of(unsigned number)
 {
-    unsigned bits = number / 9;
+    unsigned bits = number / 6;
     return (struct admission_facts){
         .protection = (enum protection)(number % 3),
-        .prover = (enum prover)(number / 3 % 3),
+        .is_eir = number / 3 % 2,
         .peer = { .is_known = bits & 1,
                   .was_found = bits & 2,
                   .runs_this_eir = bits & 4,
@@ -21,7 +21,7 @@ static struct admission_facts facts_of(unsigned number)
         .is_proving = bits & 64,
         .is_from_member_host = bits & 128,
         .joins_its_cluster = bits & 256,
-        .is_classic_for_good = bits & 512,
+        .is_open_as_valkey = bits & 512,
     };
 }
 
@@ -37,7 +37,7 @@ TEST(a_stranger_that_calls_must_prove_whatever_it_claims_to_be)
         struct admission_facts facts = facts_of(number);
         if (facts.protection != PROTECTION_BY_CREDENTIAL || facts.is_proved) continue;
         if (facts.peer.is_known || facts.peer.is_dialed) continue;
-        bool is_as_valkey = facts.is_classic_for_good && facts.prover == PROVER_NONE;
+        bool is_as_valkey = facts.is_open_as_valkey && !facts.is_eir;
         ck_assert(is_as_valkey || !admits(number));
     }
 }
@@ -62,11 +62,11 @@ TEST(protected_mode_admits_no_stranger_that_calls_from_another_host)
     }
 }
 
-TEST(a_proof_of_this_release_is_always_enough)
+TEST(a_proof_of_eir_is_always_enough)
 {
     for (unsigned number = 0; number < COMBINATIONS; number++) {
         struct admission_facts facts = facts_of(number);
-        if (facts.is_proved && facts.prover == PROVER_CURRENT) ck_assert(admits(number));
+        if (facts.is_proved && facts.is_eir) ck_assert(admits(number));
     }
 }
 

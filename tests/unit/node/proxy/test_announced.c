@@ -95,13 +95,6 @@ TEST_LOOP(without_the_option_there_is_no_cluster, 0, COUNT_OF(replies))
     expect(PROXIED, replies[_i].request, DISABLED);
 }
 
-TEST_LOOP(a_transaction_cannot_ask, 0, COUNT_OF(replies))
-{
-    expect(PROXIED, "MULTI\r\n", "+OK\r\n");
-    expect_part(PROXIED, replies[_i].request, "not allowed inside a transaction");
-    expect_part(PROXIED, "EXEC\r\n", "-EXECABORT");
-}
-
 TEST(an_ip_address_has_no_host_name_and_no_brackets)
 {
     expect(DIRECT, "CONFIG SET proxy-announce [fd00::1]:1\r\n", "+OK\r\n");

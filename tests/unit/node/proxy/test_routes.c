@@ -44,11 +44,16 @@ static void check_route(const struct command_entry *entry)
                   "%s would use the data of the node that was reached", entry->name);
     ck_assert_msg(!(flags & CMD_ADMIN) || !is_forwarded || route.kind == ROUTE_MEMBERS,
                   "%s would administer any primary", entry->name);
-    ck_assert_msg(!route.is_queued || !(is_refused || is_shared), "%s is queued", entry->name);
+    ck_assert_msg(route.queued == QUEUED_NOWHERE || !(is_refused || is_shared), "%s is queued",
+                  entry->name);
     ck_assert_msg(!route.is_cache || (entry->key_shape != KEYS_ABSENT && !(flags & CMD_RUNS)),
                   "%s cannot be split", entry->name);
-    if (route.key_step == 0) return;
-    ck_assert_msg(entry->key_first == 1 && entry->key_last == -1 &&
+    bool runs_here = route.queued == QUEUED_HERE || route.queued == QUEUED_AT_BOTH;
+    ck_assert_msg(!runs_here || !(flags & (CMD_READ | CMD_WRITE | CMD_RUNS | CMD_BLOCKING)),
+                  "%s would run apart from its transaction", entry->name);
+    if (route.key_step == 0 || route.has_count) return;
+    int end = entry->key_last + route.has_path;
+    ck_assert_msg(entry->key_first == 1 && (end == -1 || end == -route.key_step) &&
                       entry->key_step == route.key_step,
                   "%s has other keys than its route says", entry->name);
 }
@@ -136,13 +141,65 @@ TEST(a_transaction_is_merged_command_by_command)
                   "*4\r\n+OK\r\n:7\r\n:1\r\n*1\r\n+A\r\n", "*4\r\n+OK\r\n:7\r\n:2\r\n-ERR b\r\n");
 }
 
-TEST(masterdown_says_when_other_parts_have_run)
+#define PARTIAL                                                                                    \
+    "-PARTIAL The request was split, and may have run for some of its keys. Others got: "
+#define DOUBT "-UNCONFIRMED lost\r\n"
+
+static const struct {
+    const char *refusal, *partial;
+} refusals[] = {
+    { "-OOM command not allowed\r\n", PARTIAL "oom command not allowed\r\n" },
+    { "-EXECABORT Transaction discarded because of: READONLY You can't\r\n",
+      PARTIAL "readonly You can't\r\n" },
+    { "-NOPERM No permissions for 'KEY'\r\n", PARTIAL "noperm No permissions for 'KEY'\r\n" },
+    { "-NOREPLICAS Too few\r\n", PARTIAL "noreplicas Too few\r\n" },
+    { "-WRONGTYPE Operation\r\n", PARTIAL "wrongtype Operation\r\n" },
+    { "-LOADING MASTERDOWN No primary: CLUSTERDOWN\r\n",
+      PARTIAL "loading masterdown No primary: clusterdown\r\n" },
+};
+
+TEST_LOOP(a_write_gets_a_refusal_only_if_no_part_has_run, 0, COUNT_OF(refusals))
 {
-    for (int failed = 1; failed <= 2; failed++) {
-        struct proxy_request *request = split((const char *[]){ "del a b" }, 1);
-        for (int i = 0; i < failed; i++) request->parts[i].has_failed = true;
-        expect_merged(request, "-MASTERDOWN\r\n", failed == 1 ? ":1\r\n" : "-MASTERDOWN\r\n",
-                      failed == 1 ? "-MASTERDOWN (its parts for other slots may have run)\r\n"
-                                  : "-MASTERDOWN\r\n");
+    const char *refusal = refusals[_i].refusal, *partial = refusals[_i].partial;
+    const char *del[] = { "del a b" }, *sets[] = { "set a 1", "set b 1" };
+    expect_merged(split(del, 1), refusal, ":1\r\n", partial);
+    expect_merged(split(del, 1), ":1\r\n", refusal, partial);
+    expect_merged(split(sets, 2), "*1\r\n+OK\r\n", refusal, partial);
+    expect_merged(split(del, 1), refusal, DOUBT, partial);
+    expect_merged(split(del, 1), "-IOERR not on disk\r\n", refusal, partial);
+    expect_merged(split(del, 1), refusal, refusal, refusal);
+
+    struct proxy_request *request = split(del, 1);
+    request->flags |= FORWARD_RAN_BEFORE;
+    expect_merged(request, refusal, refusal, partial);
+    request = split((const char *[]){ "exists a b" }, 1);
+    request->flags = 0;
+    expect_merged(request, ":1\r\n", refusal, refusal);
+}
+
+TEST(a_write_in_doubt_stays_in_doubt)
+{
+    expect_merged(split((const char *[]){ "del a b" }, 1), ":1\r\n", DOUBT, DOUBT);
+}
+
+TEST(a_command_of_a_transaction_says_that_it_has_partly_run)
+{
+    const char *lines[] = { "mset a 1 b 2", "del a b" };
+    expect_merged(split(lines, 2), "*2\r\n-NOPERM b\r\n-NOPERM b\r\n", "*2\r\n+OK\r\n-NOPERM a\r\n",
+                  "*2\r\n" PARTIAL "noperm b\r\n-NOPERM b\r\n");
+}
+
+TEST(every_part_gets_the_arguments_that_are_no_keys)
+{
+    static const char *const cases[][2] = {
+        { "json.mget a b $", "*3\r\n$9\r\njson.mget\r\n$1\r\nb\r\n$1\r\n$\r\n" },
+        { "msetex 2 a 1 b 2 ex 9",
+          "*6\r\n$6\r\nmsetex\r\n$1\r\n1\r\n$1\r\nb\r\n$1\r\n2\r\n$2\r\nex\r\n$1\r\n9\r\n" },
+    };
+    for (size_t i = 0; i < COUNT_OF(cases); i++) {
+        struct proxy_request *request = split(cases[i], 1);
+        ck_assert_uint_eq(request->part_count, 2);
+        ck_assert(bytes_equal(request->parts[0].text, bytes_text(cases[i][1])));
+        proxy_request_destroy(request);
     }
 }

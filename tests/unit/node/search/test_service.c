@@ -1,6 +1,7 @@
 /* The service of search in one node: backfills, readiness, the wait of writers, memory, slots and
  * metrics. test_model.c checks the results of queries. */
 #include "admin/info.h"
+#include "admin/visitor.h"
 #include "base/error_text.h"
 #include "keyspace/hidden.h"
 #include "lib/c/shell.h"
@@ -318,7 +319,8 @@ TEST(a_name_stays_text_in_the_metrics)
 {
     start("");
     ask("FT.CREATE \"a\\\"} 1\\nb\\xff\" SCHEMA n NUMERIC\r\nHSET a n 1\r\nHSET b n bad\r\n");
-    struct info_sink sink = { .page = metric_page_create() };
+    struct info_sink sink = { .page = metric_page_create(),
+                              .visitor = &(struct visitor){ .may_name_all = true } };
     info_search(shell.node, &sink);
     struct buffer text = { 0 };
     metric_page_print(sink.page, &text);
@@ -330,4 +332,23 @@ TEST(a_name_stays_text_in_the_metrics)
     metric_page_destroy(sink.page);
     ask("CONFIG RESETSTAT\r\n");
     ck_assert_ptr_nonnull(strstr(ask("INFO search\r\n"), "eir_search_failures:0\r\n"));
+}
+
+static bool is_named_to_a_stranger(void)
+{
+    struct visitor visitor = visitor_of(shell.node, false, BYTES_EMPTY);
+    return visitor_may_name(&visitor, catalog_at(shell.node->catalog, 0));
+}
+
+TEST(a_server_that_is_open_to_all_names_what_its_default_user_may_read)
+{
+    start("");
+    ask("FT.CREATE i PREFIX 1 a: SCHEMA n NUMERIC\r\nCONFIG SET protected-mode yes\r\n");
+    ck_assert(!is_named_to_a_stranger());
+    ask("CONFIG SET protected-mode no\r\n");
+    ck_assert(is_named_to_a_stranger());
+    ask("ACL SETUSER default resetkeys ~a:*\r\n");
+    ck_assert(is_named_to_a_stranger());
+    ask("ACL SETUSER default resetkeys ~b:*\r\n");
+    ck_assert(!is_named_to_a_stranger());
 }

@@ -33,6 +33,7 @@ static const char *const write_forms[] = {
     "INCRBYFLOAT %s 1", "MSET %s %v %s %n", "MSETEX 1 %s %v PX %n00", "MSETNX %s %v",
     "PSETEX %s %n00 %v", "SET %k %v", "SET %s %n", "SETBIT %s %n 1", "SETEX %s %n %v",
     "SETNX %s %n", "SETRANGE %s %n000 %v", "SETRANGE %s %n %v",
+    "SETRANGE %s %n0000 %v", "SETBIT %s %n00000 1", "BITFIELD %s SET i64 %n00001 -%n SET u8 0 %n",
     "DELEX %s IFNE %n", "INCREX %s BYINT %n PX %n00",
 
     "COPY %k %K REPLACE", "COPY %k %K DB %d", "DEL %k", "EXPIRE %k %n", "EXPIREAT %k %t",

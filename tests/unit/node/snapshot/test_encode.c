@@ -202,6 +202,11 @@ static const struct family families[] = {
     { .setup = { "BF.LOAD %b %L" },
       .fill = { "BF.MADD %b %I %N%v" },
       .writes = { "BF.ADD %b %N-%I", "BF.MADD %b %N:%I %N+%I %N%v", "BF.ADD %b %v" } },
+    { .fill = { "APPEND %s %v-%I-%N%N%N%N" },
+      .writes = { "SETBIT %s %N%n1 1", "SETBIT %s %N%n2 0", "SETRANGE %s %N%n %v", "APPEND %s %v",
+                  "SETRANGE %s %I0 %v%v", "SETRANGE %s %n0000 %v", "SETRANGE %s 4095 %n%n",
+                  "BITFIELD %s INCRBY u8 %N%n0 %n SET i64 %N%n3 -%N", "BITOP NOT %s %s",
+                  "BITFIELD %s SET u16 32767 %N INCRBY i9 524287 %n" } },
     { .setup = { "JSON.SET %j $ '\"\"'" },
       .fill = { "JSON.STRAPPEND %j $ '\"%v\"'" },
       .writes = { "JSON.STRAPPEND %j $ '\"%v\"'", "JSON.STRAPPEND %j $ '\"%I\"'" } },
@@ -386,7 +391,7 @@ TEST_LOOP(readers_of_large_collections_leave_nothing_behind, 0, FAMILY_COUNT)
     ck_assert_uint_eq(memory_used(), before);
 }
 
-/* The last family is left out: the first write to a long string copies it. */
+/* The last family is left out: the first write to a long string in a document copies it. */
 TEST_LOOP(one_write_to_a_large_collection_encodes_nothing_and_keeps_little, 0, FAMILY_COUNT - 1)
 {
     struct writes writes = { 0 };
@@ -456,6 +461,96 @@ TEST_LOOP(the_readers_of_many_keys_do_not_count_for_maxmemory, 0, (int)COUNT_OF(
     snapshot_close(&snapshot);
     ck_assert_uint_eq(memory_waiting(MEMORY_SNAPSHOTS), 0);
     world_destroy(writes.world);
+}
+
+/* ---- Long strings ---- */
+
+static void put_string(struct world *world, struct bytes text)
+{
+    struct key key = keyspace_key(world->keyspace, 0, BYTES("s"));
+    keyspace_put_string(world->keyspace, &(struct access){ 0 }, &key, text, &(struct put){ 0 });
+}
+
+TEST_LOOP(a_write_to_a_long_string_keeps_only_the_pages_that_it_changes, 0, FORMAT_COUNT)
+{
+    static const char *const edits[] = { "SETBIT s 8000 1", "SETRANGE s 2000000 abc", "APPEND s x",
+                                         "BITFIELD s SET u8 0 1 SET u16 24000000 9" };
+    struct writes writes = { 0 };
+    struct snapshot snapshot;
+    writes_begin(&writes, 1);
+    ck_assert(writes_run(&writes, "SETRANGE s 4000000 x"));
+    ck_assert(writes_run(&writes, "SETRANGE s 4100000 x")); /* leaves room to append */
+    snapshot_open(&snapshot, writes.world, _i);
+    size_t before = memory_used();
+    for (size_t i = 0; i < COUNT_OF(edits); i++) ck_assert(writes_run(&writes, edits[i]));
+    ck_assert_uint_lt(memory_used(), before + 100 * KIB);
+    ck_assert(snapshot_step(&snapshot, SIZE_MAX));
+    ck_assert(snapshot_is_right(&snapshot));
+    snapshot_close(&snapshot);
+    world_destroy(writes.world);
+    buffer_fini(&written);
+}
+
+/* A reply that is still being sent has a reference, and then a write copies the string. */
+TEST(a_reader_follows_a_string_into_its_copy)
+{
+    struct writes writes = { 0 };
+    struct snapshot snapshot;
+    writes_begin(&writes, 1);
+    ck_assert(writes_run(&writes, "SETRANGE s 200000 x"));
+    struct key key = keyspace_key(writes.world->keyspace, 0, BYTES("s"));
+    struct shared *shared =
+        entry_string_shared(keyspace_peek(writes.world->keyspace, &(struct access){ 0 }, &key));
+    snapshot_open(&snapshot, writes.world, FORMAT_RDB);
+    ck_assert(writes_run(&writes, "SETRANGE s 5 a"));
+    shared_hold(shared);
+    ck_assert(writes_run(&writes, "SETRANGE s 100000 b"));
+    shared_drop(shared);
+    ck_assert(writes_run(&writes, "DEL s"));
+    ck_assert_uint_gt(snapshot_encoder_progress(snapshot.encoder).replaced_size, 200000);
+    garbage_destroy(keyspace_garbage_take(writes.world->keyspace));
+    ck_assert(snapshot_step(&snapshot, SIZE_MAX));
+    ck_assert(snapshot_is_right(&snapshot));
+    snapshot_close(&snapshot);
+    world_destroy(writes.world);
+    buffer_fini(&written);
+}
+
+/* Each string begins with random bytes, and the rest is zero. */
+static const struct {
+    size_t size, random_size, written_max;
+} mixed_strings[] = {
+    { 3 * MIB + 1, 0, 50 * KIB },
+    { 3 * MIB, 512 * KIB, 600 * KIB },
+    { 3 * MIB, 3 * MIB, 3 * MIB + 200 },
+    { 100000, 100000, 100200 },
+};
+
+TEST_LOOP(a_long_string_is_compressed_if_that_makes_it_shorter, 0, COUNT_OF(mixed_strings))
+{
+    struct writes writes = { 0 };
+    writes_begin(&writes, 1);
+    char *text = memory_alloc_zero(mixed_strings[_i].size);
+    for (size_t i = 0; i < mixed_strings[_i].random_size; i++)
+        text[i] = (char)prng_next(&writes.prng);
+    put_string(writes.world, bytes_of(text, mixed_strings[_i].size));
+    memory_free(text);
+    struct snapshot snapshot = {
+        .wanted = mark_of_all(writes.world->keyspace, true),
+        .options = { .version = SNAPSHOT_VERSION,
+                     .server_version = "9.1.2",
+                     .has_keys = true,
+                     .is_compressed = true },
+    };
+    snapshot.encoder = snapshot_encoder_create(writes.world->keyspace, &snapshot.options,
+                                               &writes.world->clock.wall_ms);
+    ck_assert(snapshot_step(&snapshot, SIZE_MAX));
+    ck_assert_uint_le(written.size, mixed_strings[_i].written_max);
+    ck_assert(snapshot_is_right(&snapshot));
+    snapshot_close(&snapshot);
+    ck_assert_uint_eq(memory_waiting(MEMORY_SNAPSHOTS), 0);
+    world_destroy(writes.world);
+    buffer_fini(&written);
 }
 
 /* A reader keeps a document's text in pages of 8 KiB. Random edits seldom hit a page's border. */

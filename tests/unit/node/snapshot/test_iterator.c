@@ -3,11 +3,12 @@
  *     unit_node node/snapshot/test_iterator.c [SEEDS [FIRST]]
  *
  * Streams are compared as DUMP prints them, so that a consumer's last-seen time counts as well.
- * Other values are compared as the commands that rebuild them, one for each element. */
+ * Other collections are compared as the commands that rebuild them, one for each element. */
 #include "base/number_map.h"
 #include "commands/commands.h"
 #include "lib/unit.h"
 #include "persist/entry_commands.h"
+#include "types/string_reader.h"
 #include "unit/engine/runner.h"
 #include "unit/node/snapshot/random_writes.h"
 #include <stdlib.h>
@@ -61,9 +62,24 @@ static void *mark_of_commands(const struct snapshot_iterator_key *key)
     return (void *)(uintptr_t)(mark | 1);
 }
 
+/* A string has other commands if it comes from a reader, so its bytes are compared. */
+static void *mark_of_string(const struct snapshot_iterator_key *key)
+{
+    struct scratch scratch;
+    struct buffer text = { 0 };
+    if (key->reader == NULL) buffer_append(&text, entry_string(key->entry, &scratch));
+    while (key->reader != NULL && key->reader->left > 0)
+        buffer_append(&text, string_reader_next(key->reader));
+    struct hash_key expiry = { { (uint64_t)entry_expiry_ms(key->entry), 0 } };
+    uint64_t mark = hash_bytes(&expiry, buffer_bytes(&text));
+    buffer_fini(&text);
+    return (void *)(uintptr_t)(mark | 1);
+}
+
 static void *mark_of_value(const struct snapshot_iterator_key *key)
 {
     const struct entry *entry = key->entry;
+    if (entry_type(entry) == VALUE_STRING) return mark_of_string(key);
     if (entry_type(entry) != VALUE_STREAM) return mark_of_commands(key);
     struct buffer dump = { 0 };
     ensure(dump_write(entry, false, &dump) == ERR_NONE);
@@ -223,6 +239,7 @@ static void furnish(struct writes *writes)
 {
     static const char *const forms[] = {
         "SET %s %n EX 100",
+        "SETRANGE {0}s1 70000 x",
         "RPUSH %l 1 2 3 4 5 6 7 8 9",
         "SADD %e 1 2 3 4 5 6 7 8 9",
         "ZADD %z 1 1 2 2 3 3 4 4 5 5",

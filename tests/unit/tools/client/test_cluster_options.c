@@ -16,7 +16,7 @@ static int take(struct cluster_options *options, size_t argc, ...)
         argv[i] = words[i];
     }
     va_end(arguments);
-    return cluster_options_take(options, argc, argv);
+    return cluster_options_take(options, &(struct given_options){ 0 }, argc, argv);
 }
 
 TEST(options_take_their_values)

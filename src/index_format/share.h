@@ -1,9 +1,12 @@
 /* What one shard has of a search index, and what the shares of all shards add up to. The status
  * page and `eir-cli --cluster check` show the sums. No decision of a node depends on them. */
-#ifndef EIR_BASE_INDEX_SHARE_H
-#define EIR_BASE_INDEX_SHARE_H
+#ifndef EIR_INDEX_FORMAT_SHARE_H
+#define EIR_INDEX_FORMAT_SHARE_H
 
 #include "base/buffer.h"
+
+/* Ordered from the best to the worst. The numbers are sent on the cluster bus. */
+enum index_state { INDEX_READY, INDEX_BUILDING, INDEX_PAUSED };
 
 struct index_share {
     struct bytes name; /* borrowed */
@@ -11,19 +14,24 @@ struct index_share {
     bool is_pinned;  /* its database is, so no other shard has the index */
     uint64_t digest; /* of its definition and its aliases; below 2^63 */
     uint64_t document_count, bytes;
+    enum index_state state;
+    uint64_t failure_count;
     size_t shard; /* the reader's number for the shard; a list does not carry it */
 };
 
-/* A list of shares is bytes, which nodes send each other. A long name is cut short in it, and gets
- * its digest appended. */
-void index_shares_add(struct buffer *list, const struct index_share *share);
-/* Takes the first share off the list. False: none is left, or the rest is malformed. */
-bool index_shares_next(struct bytes *list, struct index_share *share);
+/* Appends the name by which reports know an index: a long one is cut short, and gets its digest. */
+void index_name_shorten(struct bytes name, struct buffer *into);
+
+/* A list of shares is bytes, which nodes send each other. Its names are shortened. */
+void index_shares_write(const struct index_share *shares, size_t count, struct buffer *list);
+/* Appends the list's shares to an array of them, as far as it is well-formed. */
+void index_shares_read(struct bytes list, size_t shard, struct buffer *array);
 
 struct index_total {
     const struct index_share *shares; /* borrowed; at least one, in the order of their shards */
     size_t share_count;
-    uint64_t document_count, bytes;
+    uint64_t document_count, bytes, failure_count;
+    enum index_state state; /* the worst */
     uint64_t digest; /* the one that more than half of the shares have, if there is such a one */
 };
 

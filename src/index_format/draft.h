@@ -1,10 +1,10 @@
-/* The record of a search index (index_record.h), while it is put together from another program's
+/* The record of a search index (record.h), while it is put together from another program's
  * definition. What Eir lacks is written down too, where FT.CREATE has words for it, so that the one
  * parser of definitions refuses it by name. */
-#ifndef EIR_BASE_INDEX_DRAFT_H
-#define EIR_BASE_INDEX_DRAFT_H
+#ifndef EIR_INDEX_FORMAT_DRAFT_H
+#define EIR_INDEX_FORMAT_DRAFT_H
 
-#include "base/index_record.h"
+#include "index_format/record.h"
 
 /* Begin with all zero. The last three buffers are lists of words, as index_records_add makes. */
 struct index_draft {

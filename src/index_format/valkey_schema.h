@@ -1,9 +1,9 @@
 /* The message in which valkey-search keeps the definition of an index, in its snapshots and in
  * FT.INTERNAL_UPDATE. */
-#ifndef EIR_BASE_VALKEY_SCHEMA_H
-#define EIR_BASE_VALKEY_SCHEMA_H
+#ifndef EIR_INDEX_FORMAT_VALKEY_SCHEMA_H
+#define EIR_INDEX_FORMAT_VALKEY_SCHEMA_H
 
-#include "base/index_record.h"
+#include "index_format/record.h"
 
 /* Appends the text of a record. Its verb is INDEX_UNFIT if the message is damaged, or has
  * something that Eir does not know. */

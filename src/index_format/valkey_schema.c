@@ -6,11 +6,11 @@
  * FT.CREATE into the same form.
  *
  * A field with an unknown number may change results, so its index is refused. */
-#include "base/valkey_schema.h"
+#include "index_format/valkey_schema.h"
 
-#include "base/index_draft.h"
 #include "base/protobuf.h"
 #include "base/units.h"
+#include "index_format/draft.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

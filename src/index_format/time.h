@@ -1,8 +1,8 @@
 /* When a shard's definitions of search indexes last changed, in milliseconds; 0: unknown.
  *
- * The time travels among the records of index_record.h, as two netstrings: `4:time,3:123,`. */
-#ifndef EIR_BASE_INDEX_TIME_H
-#define EIR_BASE_INDEX_TIME_H
+ * The time travels among the records of record.h, as two netstrings: `4:time,3:123,`. */
+#ifndef EIR_INDEX_FORMAT_TIME_H
+#define EIR_INDEX_FORMAT_TIME_H
 
 #include "base/buffer.h"
 

@@ -1,10 +1,11 @@
 /* Writes and parses the stored form of a search index. Whether its arguments make a definition is
  * for search/stored.c to say. */
-#include "base/index_record.h"
+#include "index_format/record.h"
 
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "base/number.h"
+#include "base/text.h"
 
 /* The verb, the database and the count of aliases. */
 #define HEAD_COUNT 3
@@ -96,7 +97,7 @@ void index_record_fini(struct index_record *record)
 
 void index_record_describe(const struct index_record *record, struct buffer *into)
 {
-    buffer_append_quoted(into, record->argv[0]);
+    text_append_quoted(into, record->argv[0]);
     if (record->db != 0) buffer_printf(into, " in database %u", record->db);
 }
 

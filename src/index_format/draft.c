@@ -1,5 +1,5 @@
 /* Puts the record of a search index together, word by word. */
-#include "base/index_draft.h"
+#include "index_format/draft.h"
 
 #include "base/number.h"
 #include "base/units.h"

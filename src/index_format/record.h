@@ -1,18 +1,16 @@
 /* The stored form of a search index: its database, its aliases and the arguments of FT.CREATE.
  *
  * A snapshot has one record for each index, as the auxiliary field eir-index. The replication
- * stream and the AOF carry one as `PING eir-index:TEXT` (data_ping.h). A record says all about its
- * index, so it may be applied twice. Its text is a row of netstrings:
+ * stream and the AOF carry one as `PING eir-index:TEXT` (base/data_ping.h). A record says all about
+ * its index, so it may be applied twice. Its text is a row of netstrings:
  *
  *     4:load,1:0,1:1,5:alias,4:name,2:ON,4:HASH,...
  *     verb   db  count of aliases, and those; the arguments, from the name on */
-#ifndef EIR_BASE_INDEX_RECORD_H
-#define EIR_BASE_INDEX_RECORD_H
+#ifndef EIR_INDEX_FORMAT_RECORD_H
+#define EIR_INDEX_FORMAT_RECORD_H
 
 #include "base/buffer.h"
-
-#define INDEX_RECORD_FIELD  "eir-index"
-#define INDEX_RECORD_PREFIX INDEX_RECORD_FIELD ":"
+#include "base/data_ping.h"
 
 enum index_verb {
     INDEX_SET,  /* a client has made or changed the index */

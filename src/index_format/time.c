@@ -1,9 +1,9 @@
 /* Writes and parses the time of a shard's definitions. */
-#include "base/index_time.h"
+#include "index_format/time.h"
 
 #include "base/ensure.h"
-#include "base/index_record.h"
 #include "base/number.h"
+#include "index_format/record.h"
 
 void index_time_write(int64_t time, struct buffer *into)
 {
