@@ -2,9 +2,14 @@ project('eir', 'c',
   version: '0.7.0',
   license: 'BSD-3-Clause',
   meson_version: '>=1.0.0',
-  default_options: ['c_std=gnu11', 'warning_level=2', 'buildtype=debugoptimized', 'b_ndebug=false'])
+  default_options: ['warning_level=2', 'buildtype=debugoptimized', 'b_ndebug=false'])
 
 cc = meson.get_compiler('c')
+assert(cc.version().version_compare({'gcc': '>=16', 'clang': '>=22'}.get(cc.get_id(), '<0')),
+  'Eir needs GCC 16 or Clang 22, and this compiler is @0@ @1@. Choose another with CC; Debian has clang-22.'
+    .format(cc.get_id(), cc.version()))
+# The option c_std knows this name only since Meson 1.4, and Debian 12 has 1.0.
+add_project_arguments('-std=gnu23', language: 'c')
 add_project_arguments(cc.get_supported_arguments([
   '-Wshadow', '-Wstrict-prototypes', '-Wmissing-prototypes', '-Wno-unused-parameter',
   '-Wno-missing-field-initializers', '-fno-common', '-fno-strict-aliasing', '-D_GNU_SOURCE']),

@@ -33,6 +33,15 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - name: GCC 16, which Debian 12 lacks
+        run: |
+          micromamba create --yes --prefix /opt/gcc --override-channels --channel conda-forge gxx_impl_linux-64=16
+          for name in cc gcc g++; do
+            printf '#!/bin/sh\nexec /opt/gcc/bin/x86_64-conda-linux-gnu-%s --sysroot=/ "$@"\n' "$name" > "/usr/local/bin/$name"
+            chmod +x "/usr/local/bin/$name"
+          done
+          echo /opt/gcc/lib > /etc/ld.so.conf.d/gcc.conf # for the libraries of its sanitizers
+          ldconfig
       - name: The gate
         if: github.event_name != 'schedule' && github.ref_type != 'tag'
         run: .ci/run

@@ -27,7 +27,7 @@ static const struct config_address *address_of(const struct call *call)
  * It is a digest of the address, so that all real nodes report the same id. */
 static struct node_id announced_id(const struct call *call)
 {
-    _Static_assert(2 * SHA1_SIZE == NODE_ID_SIZE, "an id is a SHA-1 in hex");
+    static_assert(2 * SHA1_SIZE == NODE_ID_SIZE, "an id is a SHA-1 in hex");
     const struct config_address *address = address_of(call);
     struct buffer text = { 0 };
     buffer_printf(&text, "%s:%u", address->host, (unsigned)address->port);

@@ -1,8 +1,3 @@
-status_files = custom_target('status_files.c', output: 'status_files.c', capture: true,
-  input: files('status/page/icon.svg', 'status/page/index.html', 'status/page/status.css',
-    'status/page/status.js'),
-  command: [find_program('status/embed.py'), '@INPUT@'])
-
 admin_lib = static_library('eir_admin',
   files(
     'acl.c',
@@ -54,6 +49,6 @@ admin_lib = static_library('eir_admin',
     'status/print.c',
     'value_digest.c',
     'visitor.c',
-  ), status_files,
+  ),
   include_directories: src_inc, dependencies: node_dep)
 admin_dep = declare_dependency(link_with: admin_lib, include_directories: src_inc, dependencies: node_dep)

@@ -11,7 +11,7 @@
 
 struct arena_block {
     struct arena_block *next; /* owned */
-    _Alignas(ARENA_ALIGNMENT) char data[];
+    alignas(ARENA_ALIGNMENT) char data[];
 };
 
 /* A large piece gets a block of its own, and leaves the room to small ones. So the room that is

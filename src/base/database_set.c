@@ -90,7 +90,7 @@ void database_set_print(const struct database_set *set, struct buffer *into)
 
 uint32_t pinned_slot(uint32_t db)
 {
-    _Static_assert(SLOT_COUNT == 1 << 14, "a slot has 14 bits");
+    static_assert(SLOT_COUNT == 1 << 14, "a slot has 14 bits");
     ensure(db < SLOT_COUNT);
     db = (db & 0x5555) << 1 | (db >> 1 & 0x5555);
     db = (db & 0x3333) << 2 | (db >> 2 & 0x3333);

@@ -5,7 +5,7 @@
 #ifndef EIR_BASE_ERROR_TEXT_H
 #define EIR_BASE_ERROR_TEXT_H
 
-#define ERROR(name, text, meaning, remedy) static const char name[] __attribute__((unused)) = text;
+#define ERROR(name, text, meaning, remedy) [[maybe_unused]] static const char name[] = text;
 #include "base/error_table.def"
 #undef ERROR
 

@@ -7,7 +7,6 @@
 #ifndef EIR_BASE_FIBER_H
 #define EIR_BASE_FIBER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct fiber;

@@ -1,8 +1,6 @@
 /* Chooses the vector instructions that the processor supports. */
 #include "base/simd.h"
 
-#include <stdbool.h>
-
 const struct simd *simd(void)
 {
 #if defined(__x86_64__)

@@ -4,7 +4,7 @@
 #include "base/ensure.h"
 #include <string.h>
 
-_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "numbers are loaded as they stand");
+static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "numbers are loaded as they stand");
 
 #define SEXTET_MASK (SIMD_SEXTET_VALUES - 1u)
 

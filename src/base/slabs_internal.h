@@ -21,8 +21,8 @@
 #define NO_OBJECT    UINT16_MAX
 #define PIECE_BYTES  ((size_t)4096) /* the smallest page of any system */
 #define PAGE_PIECES  (PAGE_BYTES / PIECE_BYTES)
-_Static_assert(REGION_PAGES == 32, "a bit for each page");
-_Static_assert(PAGE_PIECES == 16, "a bit for each piece");
+static_assert(REGION_PAGES == 32, "a bit for each page");
+static_assert(PAGE_PIECES == 16, "a bit for each piece");
 
 struct page {
     struct list_link link; /* among those of its class that have room */
@@ -44,7 +44,7 @@ struct region {
     bool is_large;
     bool is_leaving; /* is in no list, and neither are its pages */
 };
-_Static_assert(sizeof(struct region) <= HEAD_BYTES, "the head has its place");
+static_assert(sizeof(struct region) <= HEAD_BYTES, "the head has its place");
 
 /* What purging knows of a region, for which its head has no room. */
 struct region_record {
@@ -137,7 +137,7 @@ static inline unsigned object_pieces(const struct page *page, size_t place)
     size_t start = HEAD_BYTES + place * page->object_bytes;
     return 1u << start / PIECE_BYTES | 1u << (start + page->object_bytes - 1) / PIECE_BYTES;
 }
-_Static_assert(SLAB_SIZE_MAX <= PIECE_BYTES, "an object touches two pieces at most");
+static_assert(SLAB_SIZE_MAX <= PIECE_BYTES, "an object touches two pieces at most");
 
 static inline void page_chain(struct page *page, void *object, size_t place)
 {

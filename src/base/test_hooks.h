@@ -8,8 +8,6 @@
 #ifndef EIR_BASE_TEST_HOOKS_H
 #define EIR_BASE_TEST_HOOKS_H
 
-#include <stdbool.h>
-
 #ifdef EIR_TEST_HOOKS
 
 /* Wraps the name of a field that controls a test hook, wherever the field is declared or

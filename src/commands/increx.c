@@ -7,6 +7,7 @@
 #include "engine/wait/synchronous.h"
 #include <float.h>
 #include <math.h>
+#include <stdckdint.h>
 
 /* Each option of INCREX may be given once. */
 enum option { CONDITION, EXPIRY, IF_NO_EXPIRY, INCREMENT, LOWER, UPPER, SATURATE, OPTION_COUNT };
@@ -130,7 +131,7 @@ static const char *add_integer(const struct increment *increment, const struct e
     int64_t value = 0, sum, by = increment->by.integer;
     if (entry != NULL && !entry_string_integer(entry, &value))
         return "ERR value is not an integer or out of range";
-    bool overflows = __builtin_add_overflow(value, by, &sum);
+    bool overflows = ckd_add(&sum, value, by);
     bool is_above = overflows ? by > 0 : sum > increment->upper.integer;
     bool is_below = overflows ? by < 0 : sum < increment->lower.integer;
     if (is_above || is_below) {
@@ -138,7 +139,7 @@ static const char *add_integer(const struct increment *increment, const struct e
         if (increment->at[SATURATE] == 0) outcome->is_applied = false;
     }
     outcome->value.integer = outcome->is_applied ? sum : value;
-    if (__builtin_sub_overflow(outcome->value.integer, value, &outcome->applied.integer))
+    if (ckd_sub(&outcome->applied.integer, outcome->value.integer, value))
         return "ERR applied increment would overflow";
     return NULL;
 }

@@ -304,7 +304,7 @@ static void delete_path(struct json_request *request)
     commit_with_count(request, count, "json.del");
 }
 
-static void delete (struct call *call)
+static void delete(struct call *call)
 {
     json_run(call, 3, delete_path);
 }

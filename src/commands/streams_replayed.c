@@ -18,9 +18,9 @@ struct release {
 
 static bool parse_mode(const struct call *call, enum release_mode *mode)
 {
-    static const char *const words[] = {
-        [RELEASE_SILENT] = "silent", [RELEASE_FAIL] = "fail", [RELEASE_FATAL] = "fatal"
-    };
+    static const char *const words[] = { [RELEASE_SILENT] = "silent",
+                                         [RELEASE_FAIL] = "fail",
+                                         [RELEASE_FATAL] = "fatal" };
     for (*mode = RELEASE_SILENT; *mode <= RELEASE_FATAL; ++*mode)
         if (call_arg_is(call, 3, words[*mode])) return true;
     return false;

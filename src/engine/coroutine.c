@@ -21,7 +21,7 @@
 
 #define EXCHANGE(one, other)                                                                       \
     do {                                                                                           \
-        __typeof__(one) saved = (one);                                                             \
+        typeof(one) saved = (one);                                                                 \
         (one) = (other);                                                                           \
         (other) = saved;                                                                           \
     } while (0)

@@ -2,7 +2,6 @@
 #ifndef EIR_ENGINE_COUNTERS_H
 #define EIR_ENGINE_COUNTERS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Counts of what RESTORE had to drop from Redis's DUMP payloads, since the node last logged these

@@ -46,7 +46,7 @@ static bool read_child(int pipe_fd, time_ms deadline_ms, struct buffer *output)
     return true;
 }
 
-static _Noreturn void parent_wait(pid_t child, int pipe_fd)
+[[noreturn]] static void parent_wait(pid_t child, int pipe_fd)
 {
     struct buffer output = { 0 };
     time_ms deadline_ms = clock_now_ms() + STARTUP_WAIT_MS;

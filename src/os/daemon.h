@@ -3,7 +3,6 @@
 #define EIR_OS_DAEMON_H
 
 #include "base/err.h"
-#include <stdbool.h>
 
 /* Forks the daemon. The call returns only in the child, which has no terminal, and whose standard
  * error the parent reads. daemon.c describes how the parent exits. */

@@ -3,7 +3,6 @@
 #define EIR_OS_DIRECTORY_H
 
 #include "base/err.h"
-#include <stdbool.h>
 
 /* Creates a directory and its missing parents, for their owner only. A directory that exists stays
  * as it is. */

@@ -50,7 +50,7 @@
 /* clang-format on */
 
 struct tls_library {
-#define TLS_FIELD(name) __typeof__(name) *(name);
+#define TLS_FIELD(name) typeof(name) *(name);
     TLS_FUNCTIONS(TLS_FIELD)
 #undef TLS_FIELD
 };

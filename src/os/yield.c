@@ -23,7 +23,7 @@ void thread_yield(void)
 {
     /* A thread may lose only a limited time by yielding the CPU, and that allowance refills
      * gradually. This is when it will be full again. */
-    static _Thread_local uint64_t full_at_ns;
+    static thread_local uint64_t full_at_ns;
     uint64_t start_ns = clock_ticks();
     if (full_at_ns > start_ns + ALLOWANCE_MAX_NS * ALLOWANCE_PART) return;
     (void)sched_yield();

@@ -8,7 +8,7 @@
 #include "base/digest.h"
 #include "persist/internal.h"
 
-_Static_assert(RDB_CHECKSUM_SIZE == 8, "`markers` has one bit for each byte of the checksum");
+static_assert(RDB_CHECKSUM_SIZE == 8, "`markers` has one bit for each byte of the checksum");
 
 void checksum_search_init(struct checksum_search *search, uint64_t size, uint64_t crc)
 {

@@ -10,6 +10,7 @@
 #include <lauxlib.h>
 #include <limits.h>
 #include <math.h>
+#include <stddef.h>
 #include <stdio.h>
 
 struct encode_level {
@@ -80,10 +81,10 @@ static void write_string(struct encoder *encoder, int index)
     steps_add(&encoder->steps, 1 + size / 4);
 }
 
-static _Noreturn void refuse(struct encoder *encoder, int index, const char *reason)
+[[noreturn]] static void refuse(struct encoder *encoder, int index, const char *reason)
 {
     luaL_error(encoder->lua, "Cannot serialise %s: %s", luaL_typename(encoder->lua, index), reason);
-    __builtin_unreachable();
+    unreachable();
 }
 
 /* Prints what `%.*g` would, for the common numbers: those that a decimal of at most `precision`

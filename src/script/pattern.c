@@ -163,7 +163,7 @@ static void read_set(struct pattern_reader *reader, struct pattern_item *item)
     if (set->is_opposite) ++at;
     for (; at < end; ++at) {
         if (*at == '%') {
-            set_add_class(set, (uint8_t) * ++at);
+            set_add_class(set, (uint8_t)*++at);
         } else if (at[1] == '-' && at + 2 < end) {
             set_add_range(set, (uint8_t)at[0], (uint8_t)at[2]);
             at += 2;

@@ -15,7 +15,7 @@
 
 /* The header of a Lua string. Its bytes and a terminating zero follow. */
 struct interned {
-    _Alignas(double) struct interned *next; /* the next string in the same hash bucket */
+    alignas(double) struct interned *next; /* the next string in the same hash bucket */
     uint8_t type;
     uint8_t color;     /* the mark that Lua's garbage collector puts on the string */
     uint8_t keyword;   /* which reserved word of Lua the string is, set by the lexer; 0: none */

@@ -7,7 +7,6 @@
 #define EIR_SCRIPT_VIEWS_H
 
 #include <lua.h>
-#include <stdbool.h>
 
 /* Replaces the table on top of the Lua stack with a view of it: a read-only proxy table. */
 void view_make(lua_State *lua);

@@ -10,7 +10,6 @@
 #ifndef EIR_SERVER_BUDGET_H
 #define EIR_SERVER_BUDGET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define BUDGET_EACH_THREAD ((size_t)3) /* an I/O thread's descriptors: epoll, eventfd, io_uring */

@@ -56,7 +56,7 @@ static void leave_address(struct server *server, const struct connection *connec
 /* The address that was silent most recently becomes the very last. */
 static void put_silent_last(const struct server *server, struct dialing *dialing)
 {
-    char(*ips)[RESOLVE_IP_SIZE] = dialing->resolved.addresses;
+    char (*ips)[RESOLVE_IP_SIZE] = dialing->resolved.addresses;
     size_t count = dialing->resolved.count;
     for (size_t i = 0; i < COUNT_OF(server->silent_addresses); i++) {
         const struct socket_address *silent = &server->silent_addresses[i];

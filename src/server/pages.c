@@ -151,7 +151,7 @@ static bool answer_status(struct pages *pages, const struct http_request *reques
         buffer_printf(&answer->text, "%s\n/metrics, /live and /ready are open to all.\n", refusal);
     } else if (file != NULL) {
         answer->type = file->type;
-        buffer_append(&answer->text, *file->content);
+        buffer_append(&answer->text, file->content);
     } else {
         return answer_built(pages, request, PAGE_STATUS, answer);
     }

@@ -160,7 +160,7 @@ static inline struct item_hash hash_item(const struct bloom_shape *shape, struct
 {
     if (shape->kind == BLOOM_VALKEY) {
         struct hash_key keys[2];
-        _Static_assert(sizeof(keys) == BLOOM_SEED_SIZE, "the seed is two keys, little-endian");
+        static_assert(sizeof(keys) == BLOOM_SEED_SIZE, "the seed is two keys, little-endian");
         memcpy(keys, shape->seed, sizeof(keys));
         return (struct item_hash){ hash_sized_bytes(&keys[0], item),
                                    hash_sized_bytes(&keys[1], item), true };

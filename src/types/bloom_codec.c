@@ -24,7 +24,7 @@
 #define PAYLOAD_HEAD_SIZE   30
 #define PAYLOAD_FILTER_SIZE (24 + BLOOM_BITMAP_HEAD_SIZE)
 
-_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "numbers are copied as they stand");
+static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "numbers are copied as they stand");
 
 static void put_number(struct buffer *into, uint64_t number, size_t size)
 {

@@ -14,7 +14,7 @@
 #define PAGE_BITS   (8 * BLOOM_PAGE_SIZE)
 #define NOTES_FIRST 4
 #define NOTES_MAX   (BLOOM_PAGE_SIZE / sizeof(uint16_t))
-_Static_assert(PAGE_BITS - 1 <= UINT16_MAX, "a position within a page fits a note");
+static_assert(PAGE_BITS - 1 <= UINT16_MAX, "a position within a page fits a note");
 
 struct kept_page {
     uint16_t count, capacity; /* of `notes` */
@@ -72,7 +72,7 @@ static struct bytes restore(struct bloom_reader *reader, const struct kept_page 
     if (kept == NULL) return page;
     memcpy(reader->restored, kept->is_copy ? (const void *)kept->notes : page.data, page.size);
     for (size_t i = 0; i < kept->count; i++)
-        reader->restored[kept->notes[i] / 8] &= (uint8_t) ~(1u << kept->notes[i] % 8);
+        reader->restored[kept->notes[i] / 8] &= (uint8_t)~(1u << kept->notes[i] % 8);
     return bytes_of(reader->restored, page.size);
 }
 

@@ -7,7 +7,7 @@
 #include "base/memory.h"
 
 #define PAGE_BYTES (4 * KIB)
-_Static_assert(STRING_PIECE_SIZE % PAGE_BYTES == 0, "a piece ends where a page does");
+static_assert(STRING_PIECE_SIZE % PAGE_BYTES == 0, "a piece ends where a page does");
 
 struct string_reader {
     struct value_reader reader;

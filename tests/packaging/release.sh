@@ -19,7 +19,8 @@ diff "$files/SHA256SUMS" "$work/second/build-dist/SHA256SUMS"
 
 "$root/tests/packaging/programs.sh" "$files"
 "$root/tests/packaging/package.sh" "$files"
-need_packages crun iproute2 nodejs npm
+need_packages crun iproute2
+need_node
 tar -xzf "$files/eir-$version-linux-$(uname -m).tar.gz" -C "$work" --strip-components=2 --wildcards '*/bin/eir-cli'
 EIR_FRAMEWORKS=$(find_frameworks)
 for image in "$files"/*.oci.tar; do

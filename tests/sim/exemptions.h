@@ -2,8 +2,6 @@
 #ifndef EIR_TESTS_SIM_EXEMPTIONS_H
 #define EIR_TESTS_SIM_EXEMPTIONS_H
 
-#include <stdbool.h>
-
 enum exemption {
 #define CITED(name, simulator, page, words) EXEMPT_##name,
 #define REASONED(name, simulator, reason)   EXEMPT_##name,

@@ -91,7 +91,7 @@ class Lint(unittest.TestCase):
         self.assertEqual((status, {line.split(":")[0] for line in lines}),
                          (1, {"packaging/new.py", "tests/data/wrong.py"}))
 
-    @unittest.skipUnless(shutil.which("clang-tidy"), "clang-tidy is not installed")
+    @unittest.skipUnless(shutil.which("clang-tidy-22"), "clang-tidy-22 is not installed")
     def test_a_clean_file_is_checked_again_when_its_header_changes(self):
         row = {"directory": self.root, "file": "src/a.c", "command": "cc -o a.o -c src/a.c"}
         self.write({"src/a.c": '#include "a.h"\nint f(int a) { return a / N; }\n', LIST: "",
@@ -103,7 +103,7 @@ class Lint(unittest.TestCase):
         self.write({"src/a.h": "#define N 0\n"})
         self.assertEqual([self.lint(*words)[0] for _ in range(2)], [1, 1])
 
-    @unittest.skipUnless(shutil.which("clang-tidy"), "clang-tidy is not installed")
+    @unittest.skipUnless(shutil.which("clang-tidy-22"), "clang-tidy-22 is not installed")
     def test_the_analyzer_reads_what_has_changed_since_the_last_full_run(self):
         good, bad = ('#include "b.def"\nint f(int a) { return a / N; }\n',
                      "int f(int a) { return a / 0; }\n")

@@ -4,11 +4,26 @@
 
 #include "base/units.h"
 
+static const unsigned char index_html[] = {
+#embed "page/index.html"
+};
+static const unsigned char icon_svg[] = {
+#embed "page/icon.svg"
+};
+static const unsigned char status_css[] = {
+#embed "page/status.css"
+};
+static const unsigned char status_js[] = {
+#embed "page/status.js"
+};
+
 static const struct status_file files[] = {
-    { "/", "text/html; charset=utf-8", &embedded_index_html },
-    { "/icon.svg", "image/svg+xml", &embedded_icon_svg },
-    { "/status.css", "text/css; charset=utf-8", &embedded_status_css },
-    { "/status.js", "text/javascript; charset=utf-8", &embedded_status_js },
+    { "/", "text/html; charset=utf-8", { (const char *)index_html, sizeof(index_html) } },
+    { "/icon.svg", "image/svg+xml", { (const char *)icon_svg, sizeof(icon_svg) } },
+    { "/status.css", "text/css; charset=utf-8", { (const char *)status_css, sizeof(status_css) } },
+    { "/status.js",
+      "text/javascript; charset=utf-8",
+      { (const char *)status_js, sizeof(status_js) } },
 };
 
 const struct status_file *status_file_find(struct bytes path)

@@ -1,4 +1,4 @@
-/* The fixed files of the status page. They are in page/, and embed.py builds them in. */
+/* The fixed files of the status page. They are in page/, and are compiled into the server. */
 #ifndef EIR_ADMIN_STATUS_FILES_H
 #define EIR_ADMIN_STATUS_FILES_H
 
@@ -18,13 +18,10 @@
 struct status_file {
     const char *path;
     const char *type;
-    const struct bytes *content;
+    struct bytes content;
 };
 
 /* Returns the status page's embedded file with this URL path, or NULL. */
 const struct status_file *status_file_find(struct bytes path);
-
-extern const struct bytes embedded_icon_svg, embedded_index_html, embedded_status_css,
-    embedded_status_js;
 
 #endif

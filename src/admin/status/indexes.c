@@ -102,9 +102,9 @@ static void print_name(struct json *json, const struct status *status, const str
 
 void status_print_indexes(struct json *json, const struct status *status)
 {
-    static const char *const states[] = {
-        [INDEX_READY] = "ready", [INDEX_BUILDING] = "building", [INDEX_PAUSED] = "paused"
-    };
+    static const char *const states[] = { [INDEX_READY] = "ready",
+                                          [INDEX_BUILDING] = "building",
+                                          [INDEX_PAUSED] = "paused" };
     bool is_complete = true;
     for (size_t i = 0; i < status->node_count; i++)
         is_complete &= has_reported(status, i) || status->nodes[i].slot_count == 0;

@@ -191,9 +191,9 @@ static void print_replication(struct json *json, const struct status *status,
 static void print_node(struct json *json, const struct status *status,
                        const struct status_node *node)
 {
-    static const char *const roles[] = {
-        [ROLE_PRIMARY] = "primary", [ROLE_REPLICA] = "replica", [ROLE_WITNESS] = "witness"
-    };
+    static const char *const roles[] = { [ROLE_PRIMARY] = "primary",
+                                         [ROLE_REPLICA] = "replica",
+                                         [ROLE_WITNESS] = "witness" };
     static const char *const conditions[] = { [CONDITION_UP] = "up",
                                               [CONDITION_UNKNOWN] = "unknown",
                                               [CONDITION_UNREACHABLE] = "unreachable",

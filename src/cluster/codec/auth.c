@@ -73,7 +73,7 @@ static void sign(const struct auth *auth, const uint8_t *secret, enum purpose pu
         uint8_t purpose;
         struct auth_side caller, called;
     } text = { (uint8_t)purpose, auth->caller, auth->called };
-    _Static_assert(sizeof(text) == 1 + 2 * (NODE_ID_SIZE + SHA256_SIZE), "it has no padding");
+    static_assert(sizeof(text) == 1 + 2 * (NODE_ID_SIZE + SHA256_SIZE), "it has no padding");
     hmac_sha256(secret, bytes_of(&text, sizeof(text)), digest);
 }
 

@@ -34,7 +34,7 @@ struct block_index {
 static uint32_t *index_entry(const struct block_index *index, const char *block)
 {
     uint64_t halves[2];
-    _Static_assert(sizeof(halves) == BLOCK_SIZE, "all of a block is hashed");
+    static_assert(sizeof(halves) == BLOCK_SIZE, "all of a block is hashed");
     memcpy(halves, block, BLOCK_SIZE);
     return &index->offsets[hash_integer(halves[0] ^ hash_integer(halves[1])) & index->mask];
 }

@@ -2,8 +2,6 @@
 #ifndef EIR_CLUSTER_GOSSIP_FIRST_SLOT_H
 #define EIR_CLUSTER_GOSSIP_FIRST_SLOT_H
 
-#include <stdbool.h>
-
 struct cluster;
 struct peer;
 

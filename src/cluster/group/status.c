@@ -197,7 +197,7 @@ static void send(struct cluster *cluster, struct peer *peer, bool wants_reply)
                                             .flags = own_flags(cluster),
                                             .standing = (uint8_t)group->standing };
     if (!cluster->me->is_member) message.shard.id = peer_shard_primary(cluster->me)->shard_id;
-    _Static_assert(sizeof(message.name) == sizeof(cluster->options.member_name), "one limit");
+    static_assert(sizeof(message.name) == sizeof(cluster->options.member_name), "one limit");
     memcpy(message.name, cluster->options.member_name, sizeof(message.name));
     if (message.name[0] != 0) message.cluster_name_hash = own_cluster_name_hash(cluster);
     group_send(cluster, peer, &message);

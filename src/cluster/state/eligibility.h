@@ -4,8 +4,6 @@
 
 #include "base/units.h"
 
-#include <stdbool.h>
-
 struct cluster;
 struct peer;
 

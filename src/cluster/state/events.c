@@ -1,7 +1,7 @@
 /* Events of the cluster core (base/event.h): it hands them to the node as effects. */
 #include "cluster/state/rules.h"
 
-_Static_assert(EVENT_ID_SIZE == NODE_ID_SIZE, "an event holds a whole node id");
+static_assert(EVENT_ID_SIZE == NODE_ID_SIZE, "an event holds a whole node id");
 
 void cluster_emit_event(struct cluster *cluster, const struct event *event)
 {

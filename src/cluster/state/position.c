@@ -31,7 +31,7 @@ struct position position_of(const struct cluster *cluster, const struct peer *pe
 struct ranked_copy ranked_copy_of(struct position position, const struct node_id *id)
 {
     struct ranked_copy copy = { .position = position };
-    _Static_assert(sizeof(copy.id) == sizeof(id->hex), "a copy is named by its node's id");
+    static_assert(sizeof(copy.id) == sizeof(id->hex), "a copy is named by its node's id");
     memcpy(copy.id, id->hex, sizeof(copy.id));
     return copy;
 }

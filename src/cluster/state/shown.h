@@ -3,8 +3,6 @@
 #ifndef EIR_CLUSTER_STATE_SHOWN_H
 #define EIR_CLUSTER_STATE_SHOWN_H
 
-#include <stdbool.h>
-
 struct shown {
     bool is_candidate; /* this node has asked for votes, and its election is open */
     bool is_paused;    /* writes are paused for a planned failover; set by manual.c */

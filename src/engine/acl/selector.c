@@ -206,9 +206,9 @@ static void word_print(const char *sign, struct bytes text, enum acl_style style
 static void keys_print(const struct acl_selector *selector, enum acl_style style,
                        struct buffer *into)
 {
-    static const char *const signs[] = {
-        [ACL_READS] = "%R~", [ACL_WRITES] = "%W~", [ACL_READS_AND_WRITES] = "~"
-    };
+    static const char *const signs[] = { [ACL_READS] = "%R~",
+                                         [ACL_WRITES] = "%W~",
+                                         [ACL_READS_AND_WRITES] = "~" };
     const struct acl_words *keys = &selector->keys;
     if (selector->has_all_keys) buffer_append_text(into, " ~*");
     for (uint32_t i = 0; i < keys->count; i++) {

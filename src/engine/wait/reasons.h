@@ -5,7 +5,6 @@
 #ifndef EIR_ENGINE_WAIT_REASONS_H
 #define EIR_ENGINE_WAIT_REASONS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The wait reasons, in the order in which a request is checked against them. */

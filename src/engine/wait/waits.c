@@ -3,7 +3,7 @@
 
 #include "engine/internal.h"
 
-_Static_assert(WAIT_REASON_COUNT <= 32, "waits.set has one bit for each reason");
+static_assert(WAIT_REASON_COUNT <= 32, "waits.set has one bit for each reason");
 
 /* Returns the next active wait reason after `after`, in the order of their table, or WAIT_NONE. */
 static enum wait_reason next_set(const struct waits *waits, enum wait_reason after)

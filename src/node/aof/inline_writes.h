@@ -8,7 +8,6 @@
 #define EIR_NODE_AOF_INLINE_WRITES_H
 
 #include "base/units.h"
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Tracks whether the disk is quick enough for the event loop to append to the AOF itself. A zeroed

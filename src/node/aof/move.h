@@ -2,8 +2,6 @@
 #ifndef EIR_NODE_AOF_MOVE_H
 #define EIR_NODE_AOF_MOVE_H
 
-#include <stdbool.h>
-
 struct node;
 
 enum aof_move {

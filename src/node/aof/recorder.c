@@ -130,7 +130,7 @@ bool aof_recorder_has_news(const struct node *node)
 /* The time is left as it was, or an idle standby would write to its disk twice a second. */
 static void record_heartbeat(struct aof_recorder *recorder, const struct pair_heartbeat *heartbeat)
 {
-    _Static_assert(PAIR_HEARTBEAT_TEXT_MAX <= AOF_HEARTBEAT_MAX, "an annotation holds the text");
+    static_assert(PAIR_HEARTBEAT_TEXT_MAX <= AOF_HEARTBEAT_MAX, "an annotation holds the text");
     if (!pair_heartbeat_is_alike(&recorder->heartbeat, heartbeat)) {
         recorder->heartbeat = *heartbeat;
         pair_heartbeat_print(heartbeat, recorder->heartbeat_text);

@@ -20,7 +20,7 @@ struct member_key {
     struct node_id id;
     uint8_t key[SHA256_SIZE];
 };
-_Static_assert(sizeof(struct member_key) == NODE_ID_SIZE + SHA256_SIZE, "it has no padding");
+static_assert(sizeof(struct member_key) == NODE_ID_SIZE + SHA256_SIZE, "it has no padding");
 
 struct member_keys {
     struct member_key *items; /* the member keys, sorted by node id; owned */

@@ -746,7 +746,7 @@ static bool is_deferred(const struct link *link, enum condition condition)
 
 static void defer(struct node *node, struct link *link, enum condition condition)
 {
-    _Static_assert(CONDITION_COUNT <= 8 * sizeof(link->deferred_for), "a bit for each condition");
+    static_assert(CONDITION_COUNT <= 8 * sizeof(link->deferred_for), "a bit for each condition");
     if (link->deferred_for == 0) number_list_add(&node->commit->deferred, link->number);
     link->deferred_for |= 1u << condition;
 }
@@ -858,7 +858,7 @@ static enum verdict judge_link(struct node *node, struct link *link)
         if (!is_deferred(link, i)) continue;
         enum verdict verdict = conditions[i].judge(node, link);
         if (verdict == VERDICT_CLOSE) return VERDICT_CLOSE;
-        if (verdict == VERDICT_RELEASE) link->deferred_for &= (uint8_t) ~(1u << i);
+        if (verdict == VERDICT_RELEASE) link->deferred_for &= (uint8_t)~(1u << i);
     }
     return link->deferred_for != 0 ? VERDICT_WAIT : VERDICT_RELEASE;
 }

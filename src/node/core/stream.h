@@ -2,8 +2,6 @@
 #ifndef EIR_NODE_CORE_STREAM_H
 #define EIR_NODE_CORE_STREAM_H
 
-#include <stdbool.h>
-
 struct node;
 struct propagation;
 

@@ -4,7 +4,6 @@
 #define EIR_NODE_MIGRATE_QUIESCE_H
 
 #include "base/units.h"
-#include <stdbool.h>
 
 struct node;
 

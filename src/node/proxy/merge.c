@@ -10,6 +10,7 @@
 #include "base/memory.h"
 #include "node/proxy/merge_info.h"
 #include "resp/read.h"
+#include <stdckdint.h>
 #include <stdlib.h>
 
 struct replies {
@@ -102,7 +103,7 @@ static bool fold_next(struct replies replies, enum merge merge, bool is_void,
         if (!take_number(&replies.items[i], RESP_INTEGER, &number)) return false;
         if (merge == MERGE_MIN)
             result = MIN(result, number);
-        else if (__builtin_add_overflow(result, number, &result))
+        else if (ckd_add(&result, result, number))
             return false;
     }
     resp_integer(writer, is_void ? 0 : result);

@@ -22,7 +22,7 @@ enum {
     AT_LOCAL_IP = AT_REMOTE_IP + ADDRESS_IP_SIZE,
     AT_USERS = AT_LOCAL_IP + ADDRESS_IP_SIZE,
 };
-_Static_assert(AT_USERS + RELAY_USERS_MAX + SHA256_SIZE == RELAY_INTRODUCTION_MAX, "its size");
+static_assert(AT_USERS + RELAY_USERS_MAX + SHA256_SIZE == RELAY_INTRODUCTION_MAX, "its size");
 enum { IS_TLS = 1, HAS_CERTIFICATE = 2 };
 
 static void write_number(uint8_t *at, size_t number)

@@ -5,7 +5,6 @@
 #define EIR_NODE_REPL_CUTOVER_H
 
 #include "base/units.h"
-#include <stdbool.h>
 
 struct node;
 

@@ -12,9 +12,9 @@
 #define ADDRESS_TEXT_SIZE (CLUSTER_TEXT_MAX + sizeof("[]:65535"))
 #define REPLICA_PRIORITY  100
 
-static const char *const role_names[] = {
-    [ROLE_PRIMARY] = "master", [ROLE_REPLICA] = "slave", [ROLE_SENTINEL] = "sentinel"
-};
+static const char *const role_names[] = { [ROLE_PRIMARY] = "master",
+                                          [ROLE_REPLICA] = "slave",
+                                          [ROLE_SENTINEL] = "sentinel" };
 
 static unsigned port_of(const struct record_context *context, const struct sentinel_node *node,
                         enum sentinel_role role)

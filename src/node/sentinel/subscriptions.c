@@ -13,7 +13,7 @@ struct sentinel_subscription {
     char text[SENTINEL_TEXT_MAX];
 };
 
-_Static_assert(CHANNEL_COUNT <= 16 && SENTINEL_TEXT_MAX <= UINT8_MAX, "the fields are wide enough");
+static_assert(CHANNEL_COUNT <= 16 && SENTINEL_TEXT_MAX <= UINT8_MAX, "the fields are wide enough");
 
 static struct bytes text_of(const struct sentinel_subscription *subscription)
 {

@@ -119,7 +119,7 @@ void standby_look(const struct node *node, struct standby_view *view)
 
 /* Only for 0.6: it drops statistics with the state STANDBY_STOPPED. So that is sent as
  * STANDBY_DOWN, and recognized by its obstacle. */
-_Static_assert(STANDBY_STOPPED + 1 == STATS_STANDBY_STATES, "the bus takes every state");
+static_assert(STANDBY_STOPPED + 1 == STATS_STANDBY_STATES, "the bus takes every state");
 
 enum standby_state standby_state_of(const struct standby_stats *stats)
 {

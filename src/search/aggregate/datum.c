@@ -10,7 +10,7 @@
 /* The first byte of an order. That of a number or text is inverted with the rest if descending. */
 enum { ORDER_NUMBER = 0x40, ORDER_TEXT = 0x41, ORDER_NAN = 0xfe, ORDER_NONE = 0xff };
 
-_Static_assert(SEARCH_AGGREGATIONS_SIZE_MAX <= UINT32_MAX, "a text's size takes four bytes");
+static_assert(SEARCH_AGGREGATIONS_SIZE_MAX <= UINT32_MAX, "a text's size takes four bytes");
 
 static void put_integer(uint64_t integer, size_t size, char *bytes)
 {

@@ -24,7 +24,7 @@ void row_arena_fini(struct row_arena *arena);
 
 struct row_record {
     uint32_t size, order_size, capacity;
-    _Alignas(double) char data[]; /* its bytes, and then its order */
+    alignas(double) char data[]; /* its bytes, and then its order */
 };
 
 static inline struct bytes record_bytes(const struct row_record *record)

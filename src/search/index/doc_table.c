@@ -10,8 +10,8 @@
 /* The death of a live document is after every snapshot. */
 #define DEATH_NONE UINT64_MAX
 
-_Static_assert(SEARCH_FIELDS_MAX <= UINT16_MAX, "a number's field takes two bytes");
-_Static_assert(SLOT_COUNT == 1 << 14, "a document's slot takes 14 bits");
+static_assert(SEARCH_FIELDS_MAX <= UINT16_MAX, "a number's field takes two bytes");
+static_assert(SLOT_COUNT == 1 << 14, "a document's slot takes 14 bits");
 
 /* ---- One document ---- */
 

@@ -6,7 +6,7 @@
 #include "search/words.h"
 #include <math.h>
 
-_Static_assert(SEARCH_NODES_MAX <= UINT16_MAX + 1, "an operand's number takes 16 bits");
+static_assert(SEARCH_NODES_MAX <= UINT16_MAX + 1, "an operand's number takes 16 bits");
 
 static enum score_kind kind_of(const struct query_node *node)
 {

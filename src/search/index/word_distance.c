@@ -7,7 +7,7 @@
 
 #define OPERAND_SHIFT 48
 
-_Static_assert(PLACE_MAX >> OPERAND_SHIFT == 0, "a position leaves room for an operand");
+static_assert(PLACE_MAX >> OPERAND_SHIFT == 0, "a position leaves room for an operand");
 
 void operand_positions_fini(struct operand_positions *positions)
 {

@@ -4,9 +4,6 @@
 
 #include "base/ensure.h"
 #include <math.h>
-#if defined(__x86_64__)
-#include <cpuid.h>
-#endif
 
 /* Between these squares of lengths, a float neither overflows in a dot product nor loses digits. */
 #define SQUARE_MIN     1e-30
@@ -20,21 +17,13 @@
 
 DISTANCE_SUMS(scalar, , sum_elements);
 
-#if defined(__x86_64__)
-/* A hypervisor may hide F16C and still offer AVX2. The __builtin_cpu_supports of Clang 14 cannot
- * ask for it. */
-static bool has_f16c(void)
-{
-    unsigned eax, ebx, ecx, edx;
-    return __get_cpuid(1, &eax, &ebx, &ecx, &edx) && (ecx & bit_F16C);
-}
-#endif
-
 const struct distance_sums *distance_sums_at(size_t rank)
 {
 #if defined(__x86_64__)
-    /* __builtin_cpu_supports also checks that the kernel saves the registers. */
-    bool has_avx2 = __builtin_cpu_supports("avx2") && __builtin_cpu_supports("fma") && has_f16c();
+    /* __builtin_cpu_supports also checks that the kernel saves the registers. A hypervisor may hide
+     * F16C and still offer AVX2. */
+    bool has_avx2 = __builtin_cpu_supports("avx2") && __builtin_cpu_supports("fma") &&
+                    __builtin_cpu_supports("f16c");
     if (has_avx2 && __builtin_cpu_supports("avx512f") && rank-- == 0) return &distance_avx512;
     if (has_avx2 && rank-- == 0) return &distance_avx2;
 #elif defined(__aarch64__)

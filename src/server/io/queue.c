@@ -23,18 +23,18 @@ struct io_queue {
     char *ring;
     struct loop *consumer; /* borrowed; the event loop of the thread that reads the queue */
 
-    _Alignas(CACHE_LINE) pthread_mutex_t mutex;
+    alignas(CACHE_LINE) pthread_mutex_t mutex;
     pthread_cond_t has_room;
     uint64_t published, released;
     bool is_consumer_asleep, is_producer_waiting, is_closed;
 
-    _Alignas(CACHE_LINE) struct {
+    alignas(CACHE_LINE) struct {
         uint64_t written, published, released;
         /* The last call of io_queue_is_stalled saw the queue at these positions. */
         uint64_t checked_published, checked_released;
     } producer;
 
-    _Alignas(CACHE_LINE) struct {
+    alignas(CACHE_LINE) struct {
         uint64_t read, published, released;
     } reader;
 };

@@ -41,7 +41,7 @@ struct io_thread {
 
     /* The remaining fields belong to the I/O thread, on cache lines of their own. */
     /* The thread owns this table of its sockets, in which a connection's number gives the index. */
-    _Alignas(64) struct served_socket *served;
+    alignas(64) struct served_socket *served;
     size_t served_capacity;
     struct number_list returning;
     struct buffer plain;
@@ -349,14 +349,14 @@ static void thread_free(struct io_thread *thread)
     memory_free(thread->served);
     number_list_fini(&thread->returning);
     buffer_fini(&thread->plain);
-    memory_free_aligned(thread, sizeof(*thread), _Alignof(struct io_thread));
+    memory_free_aligned(thread, sizeof(*thread), alignof(struct io_thread));
 }
 
 struct io_thread *io_thread_create(struct loop *main_loop, unsigned index)
 {
     struct loop *loop = loop_create_beside(main_loop);
     if (loop == NULL) return NULL;
-    struct io_thread *thread = memory_alloc_aligned(sizeof(*thread), _Alignof(struct io_thread));
+    struct io_thread *thread = memory_alloc_aligned(sizeof(*thread), alignof(struct io_thread));
     *thread = (struct io_thread){ .loop = loop,
                                   .orders = io_queue_create(loop),
                                   .reports = io_queue_create(main_loop) };

@@ -11,7 +11,7 @@ struct tar_header {
     char type, link_name[100], magic[6], version[2];
     char user[32], group[32], major[8], minor[8], prefix[155], padding[12];
 };
-_Static_assert(sizeof(struct tar_header) == TAR_BLOCK_SIZE, "a header is one block");
+static_assert(sizeof(struct tar_header) == TAR_BLOCK_SIZE, "a header is one block");
 
 #define TAR_REGULAR_FILE '0'
 #define TAR_NUMBER_MAX   077777777777

@@ -24,7 +24,7 @@ void slot_set_add_range(struct slot_bitmap *set, size_t first, size_t last)
 void slot_set_remove(struct slot_bitmap *set, size_t slot)
 {
     if (!slot_set_has(set, slot)) return;
-    set->bits[slot / 8] &= (uint8_t) ~(1u << slot % 8);
+    set->bits[slot / 8] &= (uint8_t)~(1u << slot % 8);
     --set->count;
 }
 

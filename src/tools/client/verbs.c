@@ -4,7 +4,7 @@
 #include "base/ensure.h"
 #include <stdio.h>
 
-_Static_assert(CLI_VERB_COUNT <= OPTION_VERBS_MAX, "a row has one bit for each verb");
+static_assert(CLI_VERB_COUNT <= OPTION_VERBS_MAX, "a row has one bit for each verb");
 
 static const char *const names[CLI_VERB_COUNT] = {
     [CLI_VERB_NONE] = "",

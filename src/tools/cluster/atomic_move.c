@@ -126,7 +126,7 @@ static struct resp_value *await_jobs(struct remote_node *server, const struct mo
 static struct resp_value *request_move(const struct move_ends *ends,
                                        const struct slot_bitmap *slots)
 {
-    char(*numbers)[NUMBER_TEXT_MAX] = memory_alloc(2 * slots->count * sizeof(*numbers));
+    char (*numbers)[NUMBER_TEXT_MAX] = memory_alloc(2 * slots->count * sizeof(*numbers));
     struct bytes *argv = memory_alloc((2 * slots->count + 5) * sizeof(*argv));
     size_t argc = 0, used = 0;
     argv[argc++] = BYTES("CLUSTER");

@@ -184,7 +184,7 @@ static bool reach_again(struct remote_node *server, const struct cli_options *op
 bool backup_sync_read(struct remote_node **primaries, size_t count,
                       const struct cli_options *options, struct backup_writer *writer)
 {
-    char(*run_ids)[RUN_ID_MAX] = memory_alloc(count * sizeof(*run_ids));
+    char (*run_ids)[RUN_ID_MAX] = memory_alloc(count * sizeof(*run_ids));
     for (size_t i = 0; i < count; i++) read_run_id(primaries[i], run_ids[i]);
     bool is_good = true;
     /* The snapshots of nodes that are importing slots are taken last, so that a key that migrates

@@ -263,7 +263,7 @@ bool backup_writer_begin(struct backup_writer *writer, struct backup_manifest *m
     }
     if (writer->is_dated) {
         char date[CLOCK_COMPACT_SIZE];
-        _Static_assert(sizeof(date) > BACKUP_DATE_SIZE, "the name is such a date");
+        static_assert(sizeof(date) > BACKUP_DATE_SIZE, "the name is such a date");
         clock_print_compact(manifest->created_ms, date);
         memory_free(writer->path);
         writer->path = backup_path(writer->root, date);

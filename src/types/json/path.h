@@ -89,10 +89,7 @@ struct json_path {
     struct buffer texts;
 };
 
-#define JSON_PATH_ROOT                                                                             \
-    {                                                                                              \
-        .is_root = true, .is_plain = true                                                          \
-    }
+#define JSON_PATH_ROOT { .is_root = true, .is_plain = true }
 
 enum json_syntax {
     JSON_SYNTAX_CURRENT,

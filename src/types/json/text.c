@@ -7,6 +7,7 @@
 #include "base/number.h"
 #include "types/json/words.h"
 #include <math.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 
 /* ---- Skipping ---- */
@@ -173,7 +174,7 @@ static bool append_real(double real, struct buffer *into)
 enum json_fault json_numeric_add(struct json_numeric a, struct json_numeric b, struct buffer *into)
 {
     int64_t sum;
-    if (!a.is_integer || !b.is_integer || __builtin_add_overflow(a.integer, b.integer, &sum))
+    if (!a.is_integer || !b.is_integer || ckd_add(&sum, a.integer, b.integer))
         return append_real(a.real + b.real, into) ? JSON_OK : JSON_SUM_OVERFLOWS;
     buffer_append_int(into, sum);
     return JSON_OK;

@@ -8,7 +8,7 @@
 
 static inline uint64_t word_load(const char *at)
 {
-    _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the first byte is the lowest");
+    static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the first byte is the lowest");
     uint64_t word;
     memcpy(&word, at, sizeof(word));
     return word;

@@ -1,7 +1,6 @@
 /* Preloaded into a server, this makes a library's function fail as for lack of memory, while the
  * directory FAILING_LIBRARY has a file of that function's name. */
 #include <dlfcn.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -14,8 +13,7 @@ static bool fails(const char *function)
 }
 
 /* RTLD_NEXT would not find OpenSSL, which the server loads for itself alone. */
-#define REAL(library, function)                                                                    \
-    ((__typeof__(&(function)))dlsym(dlopen(library, RTLD_NOW), #function))
+#define REAL(library, function) ((typeof(&(function)))dlsym(dlopen(library, RTLD_NOW), #function))
 
 void *ZSTD_createCCtx(void)
 {

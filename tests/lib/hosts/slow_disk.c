@@ -3,7 +3,6 @@
  * their writes hang. See slow_disk.py. */
 #include <errno.h>
 #include <fcntl.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,7 +22,7 @@ static volatile struct {
     int64_t synced_size; /* the file's size when the last completed sync began */
     int64_t holds_writes;
     int64_t held_writes; /* how many writes have been blocked so far */
-} * knobs;
+} *knobs;
 
 __attribute__((constructor)) static void map_knobs(void)
 {

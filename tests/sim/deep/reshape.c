@@ -107,7 +107,7 @@ static void run_some_steps(struct deep *deep, const struct episode *episode)
 void reshape_begin(struct deep *deep, const struct episode *episode)
 {
     static void (*const others[])(
-        struct deep * deep, const struct episode *episode) = { scale, drain, pin, pause_plan };
+        struct deep *deep, const struct episode *episode) = { scale, drain, pin, pause_plan };
     /* Slow snapshots down. In the simulator they would otherwise take no time, so no write would
      * ever arrive during a snapshot. */
     for (unsigned who = 0; who < deep->node_count; who++)

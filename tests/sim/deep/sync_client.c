@@ -170,7 +170,7 @@ static void take_result(struct deep *deep, struct sync_client *client, struct au
     const struct linear_reply *reply = &command->reply;
     switch (command->type) {
     case GREET: client->greeted[client->target] = client->wires[client->target]; break;
-    case WATCH_AND_GET: client->watched_size = result->text.size; /* fall through */
+    case WATCH_AND_GET: client->watched_size = result->text.size; [[fallthrough]];
     case GET:
     case GET_BY_SCRIPT: linear_read(deep, reply, result->text); break;
     case GET_PAIR:

@@ -166,7 +166,7 @@ static void play_order(const struct game *game, struct tally *tally)
 /* Simulates every order in which nodes can be lost. Each iteration of the outer loop adds one loss,
  * and forks so that every choice of node gets its own process. If a process dies, the orders that
  * it had left to simulate are missing from `tally`. */
-static _Noreturn void play_all_orders(struct game game, struct tally *tally)
+[[noreturn]] static void play_all_orders(struct game game, struct tally *tally)
 {
     struct sim *sim = begin(&game);
     uint64_t digit = 1;

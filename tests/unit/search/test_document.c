@@ -95,12 +95,9 @@ static const char *read_at(const struct entry *entry, time_ms wall_ms)
     return shown.data;
 }
 
-#define NOT_NUMBER "Field 'f' is not a number"
-#define NOT_POINT  "Field 'f' is no longitude and latitude on the map"
-#define TEXT(literal)                                                                              \
-    {                                                                                              \
-        literal, sizeof(literal) - 1                                                               \
-    }
+#define NOT_NUMBER    "Field 'f' is not a number"
+#define NOT_POINT     "Field 'f' is no longitude and latitude on the map"
+#define TEXT(literal) { literal, sizeof(literal) - 1 }
 
 static const struct {
     const char *schema;

@@ -217,8 +217,7 @@ TEST_LOOP(a_damaged_payload_is_refused_or_usable, 0, BLOOM_KIND_COUNT)
     for (uint64_t i = 0; i < 5; i++) add(bloom, item_of("", i));
     if (_i == BLOOM_REDIS) bloom_header_write(bloom, &payload);
     if (_i == BLOOM_VALKEY) bloom_payload_write(bloom, NULL, &payload);
-    __typeof__(bloom_header_read) *read =
-        _i == BLOOM_REDIS ? bloom_header_read : bloom_payload_read;
+    typeof(bloom_header_read) *read = _i == BLOOM_REDIS ? bloom_header_read : bloom_payload_read;
     size_t refused = 0;
     for (size_t at = 0; at < payload.size; at++) {
         ck_assert_int_eq(read(bytes_of(payload.data, at), &limits, &loaded), BLOOM_MALFORMED);

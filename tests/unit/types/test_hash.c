@@ -198,7 +198,7 @@ static void put_number(struct hash **hash, int64_t number, struct bytes value)
 
 START_TEST(a_hash_becomes_large_at_the_limits_and_never_small_again)
 {
-    char long_text[21] = "twenty-one characters";
+    char long_text[] = "twenty-one characters";
     struct hash *hash = hash_create();
     for (int i = 0; i < 32; i++) put_number(&hash, i, bytes_of(long_text, 20));
     ck_assert(hash_is_small(hash));

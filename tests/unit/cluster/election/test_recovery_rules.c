@@ -191,18 +191,9 @@ TEST_LOOP(each_case_has_its_row_its_bound_and_its_winner, 0, COUNT_OF(cases))
     ck_assert_int_eq(last.gives_up, cases[_i].gives_up);
 }
 
-#define FAILED(asked_ms)                                                                           \
-    {                                                                                              \
-        TENURE_FAILED, asked_ms                                                                    \
-    }
-#define LEFT(asked_ms)                                                                             \
-    {                                                                                              \
-        TENURE_RAN_UNTIL_STOP, asked_ms                                                            \
-    }
-#define CRASHED                                                                                    \
-    {                                                                                              \
-        TENURE_RAN_UNTIL_CRASH                                                                     \
-    }
+#define FAILED(asked_ms) { TENURE_FAILED, asked_ms }
+#define LEFT(asked_ms)   { TENURE_RAN_UNTIL_STOP, asked_ms }
+#define CRASHED          { TENURE_RAN_UNTIL_CRASH }
 
 /* Cases of what voters report about an absent primary, and whether it then counts as failed. In
  * each, three of five voters answer, and the heartbeat timeout is two seconds. */
