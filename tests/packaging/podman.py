@@ -24,7 +24,7 @@ VERSION = re.findall(r"\n  version: '(.*)',", (ROOT / "meson.build").read_text("
 PLACEHOLDER = "ghcr.io/OWNER/eir"
 REPOSITORY = engine.REGISTRY + "/owner/eir"
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
-LIBRARIES = ("testcontainers@12", "@testcontainers/valkey@12", "ioredis@5")
+LIBRARIES = ("testcontainers", "@testcontainers/valkey", "ioredis")
 # Goes on where the manual's example ends.
 USE_CLUSTER = """
 import Redis from "ioredis";

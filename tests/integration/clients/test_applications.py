@@ -11,9 +11,8 @@ from clients.node_libraries import SCRIPTS, modules
 from clients.python_library import redis
 from eirtest import wait_until
 
-APPLICATIONS = {"bullmq": "6.9.0", "bull": "4.16.5", "redlock": "4.2.0",
-                "rate-limiter-flexible": "11.6.2", "redis-semaphore": "5.8.0"}
-PACKAGES = ("ioredis@5.11.1", *map("@".join, APPLICATIONS.items()))
+APPLICATIONS = ("bullmq", "bull", "redlock", "rate-limiter-flexible", "redis-semaphore")
+PACKAGES = ("ioredis", *APPLICATIONS)
 SLOT = eirtest.key_slot("app")
 ROUNDS = 10
 

@@ -16,7 +16,7 @@ from eirtest import wait_until
 # during scaling: their slots are among a shard's highest, which it gives away first.
 QUEUES = {"sidekiq": 6, "plain-celery": 14, "rq": 7, "bullmq": 15}
 DATABASES = {**QUEUES, "django": proxies.SPLIT, "rails": proxies.SPLIT}
-SOCKET_IO = ("ioredis@5.11.1", "socket.io@4.8.4", "@socket.io/redis-adapter@8.3.0")
+SOCKET_IO = ("ioredis", "socket.io", "@socket.io/redis-adapter")
 
 
 class Applications(proxies.ProxyCase):

@@ -7,11 +7,10 @@ import unittest
 
 import eirtest
 import slot_moves
-from clients.node_libraries import SCRIPTS, modules
+from clients.node_libraries import SCRIPTS, WITH_GLIDE, modules
 from clients.python_library import redis
 from resp_client import key_slot
 
-PACKAGES = ("@valkey/valkey-glide@2.5.2", "redis@5.12.5")
 SLOT = key_slot("{json}")
 RECORD = {"n": 1, "s": "é", "t": True, "a": [1, 2, 3], "o": {"n": 2.5}}
 
@@ -24,7 +23,7 @@ class Tours(eirtest.TestCase):
         self.assertGreater(target.call("CLUSTER", "COUNTKEYSINSLOT", SLOT), 0)
 
     def tour_node(self, kind, port, meanwhile):
-        if (folder := modules(PACKAGES)) is None:
+        if (folder := modules(WITH_GLIDE)) is None:
             self.skipTest("skipped: npm, or its registry, is missing")
         tours = [subprocess.Popen(
             ["node", os.path.join(SCRIPTS, "json_tour.js"), library, protocol, kind, str(port)],

@@ -9,13 +9,11 @@ import unittest
 
 import eirtest
 import proxies
-from clients.node_libraries import SCRIPTS, modules
+from clients.node_libraries import SCRIPTS, WITH_GLIDE, modules
 
-PACKAGES = ("@langchain/core@1.5.7", "@langchain/langgraph@1.8.2",
-            "@langchain/langgraph-checkpoint@1.2.3", "@langchain/langgraph-checkpoint-redis@1.0.11",
-            "@langchain/redis@1.1.2", "@valkey/valkey-glide@2.5.3", "better-sqlite3@12.6.2",
-            "iovalkey@0.3.3", "mem0ai@3.3.1", "pg@8.11.3", "redis@4.7.1", "redis-om@0.4.7",
-            "zod@4.6.6")
+PACKAGES = ("@langchain/core", "@langchain/langgraph", "@langchain/langgraph-checkpoint",
+            "@langchain/langgraph-checkpoint-redis", "@langchain/redis", "better-sqlite3",
+            "iovalkey", "mem0ai", "pg", "redis@4", "redis-om", "zod")
 # mem0 names the clients of all its stores as peers. It loads that of SQLite, but does not use it.
 NPM_OPTIONS = ("--ignore-scripts", "--legacy-peer-deps")
 
@@ -23,7 +21,9 @@ NPM_OPTIONS = ("--ignore-scripts", "--legacy-peer-deps")
 @eirtest.long
 class Applications(eirtest.TestCase):
     def check(self, application, port=None):
-        if (folder := modules(PACKAGES, NPM_OPTIONS, seconds=600)) is None:
+        folder = (modules(WITH_GLIDE) if application in ("node-redis", "glide")
+                  else modules(PACKAGES, NPM_OPTIONS, seconds=600))
+        if folder is None:
             self.skipTest("skipped: npm, or its registry, is missing")
         port = port or self.start_server().port
         with tempfile.TemporaryDirectory() as home:

@@ -5,7 +5,6 @@ import subprocess
 import eirtest
 import proxies
 import voters
-from clients import announced
 from clients.node_libraries import modules
 from eirtest import key_in_slot, wait_until
 from proxies import ORDINARY, PINNED, SPLIT, connect
@@ -128,7 +127,7 @@ class Tracking(eirtest.TestCase):
         self.assertEqual([client.read_any() for _ in range(3)][2], stale(SPREAD[2]))
 
     def test_node_redis_has_a_cache(self):
-        folder = modules(announced.NODE_PACKAGES["node-redis"])
+        folder = modules()
         if folder is None:
             self.skipTest("skipped: npm, or its registry, is missing")
         ports = [str(proxies.proxy_port(node)) for node in self.cluster.nodes[:2]]

@@ -12,15 +12,12 @@ import math
 import os
 
 from clients import frameworks, sentinel_libraries
-from clients.node_libraries import modules
+from clients.node_libraries import LIBRARIES, WITH_GLIDE, modules
 from eirtest import wait_until
 
 DRIVERS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "announced_clients")
-WITH_GLIDE = ("@valkey/valkey-glide@2.5.2", "redis@5.12.5")
-# The npm packages of each Node.js client library. node-redis is at version 6, because version 5
-# follows no failover until the old primary is back, with Eir or any other server.
-NODE_PACKAGES = {"ioredis": frameworks.PACKAGES, "node-redis": ("redis@6.4.0",),
-                 "glide": WITH_GLIDE}
+# The npm packages of each Node.js client library.
+NODE_PACKAGES = {"ioredis": LIBRARIES, "node-redis": LIBRARIES, "glide": WITH_GLIDE}
 NAMES = ("redis-py", "go-redis", *NODE_PACKAGES)
 
 

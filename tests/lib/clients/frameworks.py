@@ -23,7 +23,7 @@ from eirtest import wait_until
 from forwarder import Forwarder
 
 DRIVERS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "queues")
-PACKAGES = ("bullmq@6.9.0", "ioredis@5.11.1", "redis@5.12.5")
+PACKAGES = ("bullmq", "ioredis", "redis")
 UNPACKED = os.environ.get("EIR_FRAMEWORKS", "")
 PYTHON = os.environ.get("EIR_CLIENT_PYTHON", UNPACKED + "/bin/python3.13")
 RUBY = UNPACKED + "/bin/ruby3.3"

@@ -2,6 +2,7 @@
 import fcntl
 import json
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -12,12 +13,42 @@ import eirtest
 from eirtest import wait_until
 
 SCRIPTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "node")
-LIBRARIES = ("ioredis@5", "redis@5")
+# The version of every npm package that a test installs: the latest, unless a comment says why not.
+# NAME@MAJOR is an older release of a package that other tests use at its latest.
+VERSIONS = {
+    "@langchain/core": "1.5.7",
+    "@langchain/langgraph": "1.8.3",
+    "@langchain/langgraph-checkpoint": "1.2.3",
+    "@langchain/langgraph-checkpoint-redis": "1.0.11",
+    "@langchain/redis": "1.1.2",
+    "@socket.io/redis-adapter": "8.3.0",
+    "@testcontainers/valkey": "12.1.0",
+    "@valkey/valkey-glide": "2.6.2",
+    "better-sqlite3": "12.11.1",  # mem0ai demands 12
+    "bull": "4.16.5",
+    "bullmq": "6.9.14",
+    "ioredis": "6.2.0",
+    "iovalkey": "0.3.3",  # mem0ai demands 0.3
+    "mem0ai": "3.3.1",
+    "pg": "8.23.1",
+    "rate-limiter-flexible": "11.10.0",
+    "redis": "6.4.0",
+    "redis@4": "4.7.1",  # LangChain, LangGraph, mem0ai and Redis OM demand 4
+    "redis-om": "0.4.7",
+    "redis-semaphore": "6.0.0",
+    "redlock": "4.2.0",
+    "socket.io": "4.8.4",
+    "testcontainers": "12.2.4",
+    "zod": "4.7.4",
+}
+LIBRARIES = ("ioredis", "redis")
+WITH_GLIDE = ("@valkey/valkey-glide", "redis")
 
 
-def modules(libraries=LIBRARIES, options=(), seconds=120):
-    """Returns the directory with the Node.js client libraries, which are installed once per user.
-    `options` are npm's. Returns None if the installation fails."""
+def modules(names=LIBRARIES, options=(), seconds=120):
+    """Returns the directory with the packages that `names` chooses from VERSIONS, which are
+    installed once per user. `options` are npm's. Returns None if the installation fails."""
+    libraries = ["%s@%s" % (re.sub(r"@\d+$", "", name), VERSIONS[name]) for name in names]
     if not shutil.which("npm") or not shutil.which("node"):
         return None
     cache = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")

@@ -9,7 +9,9 @@ const assert = require('node:assert/strict');
 const { setImmediate: nextTurn, setTimeout: sleep } = require('node:timers/promises');
 const Bull = require('bull');
 const bullmq = require('bullmq');
-const Redis = require('ioredis');
+const IoRedis = require('ioredis');
+// Bull demands ioredis 5, which npm installs for it.
+const IoRedisOfBull = require('node:module').createRequire(require.resolve('bull'))('ioredis');
 const { RateLimiterRedis } = require('rate-limiter-flexible');
 const { Semaphore } = require('redis-semaphore');
 const Redlock = require('redlock');
@@ -19,7 +21,7 @@ const HELD_MS = 300000; // no lock ends by itself, however slow the machine
 const times = (count, work) => Promise.all(Array.from({ length: count }, (_, i) => work(i)));
 const ignore = () => {}; // a lost connection is reported, and reopened
 
-function connect() {
+function connect(Redis = IoRedis) {
     const nodes = ports.map((port) => ({ host: '127.0.0.1', port: Number(port) }));
     const redisOptions = { maxRetriesPerRequest: null, enableReadyCheck: false };
     const client = kind === 'alone'
@@ -60,7 +62,8 @@ const applications = {
         // finds it stalled: by default a minute or longer, with Valkey too.
         const stalling = { lockDuration: 5000, stalledInterval: 5000, maxStalledCount: 100 };
         const settings = { guardInterval: 200, retryProcessDelay: 100, ...stalling };
-        const queue = new Bull('jobs', { createClient: connect, prefix: '{app}:bull', settings });
+        const createClient = () => connect(IoRedisOfBull);
+        const queue = new Bull('jobs', { createClient, prefix: '{app}:bull', settings });
         queue.on('error', ignore).process(2, double);
         return queueRound(queue, (data, how) => queue.add(data, how));
     },

@@ -190,7 +190,8 @@ async function nodeRedis() {
   const marks = { HIGHLIGHT: true, SUMMARIZE: { LEN: 2, SEPARATOR: "~" } };
   assert.equal((await ft.search("menu", "sugar", marks)).documents[0].value.text, "milk, <b>sugar</b>~");
   const { results, profile } = await ft.profileSearch("menu", "tea");
-  assert.deepEqual([results.total, profile.iteratorsProfile.counter], [3, 3]);
+  const iterators = new Map(profile).get("Iterators profile"); // names and values in turn
+  assert.deepEqual([results.total, iterators[iterators.indexOf("Counter") + 1]], [3, 3]);
   assert.equal(sums((await ft.profileAggregate("menu", "*", { STEPS })).results).length, 3);
 }
 
