@@ -50,12 +50,12 @@ void orphans_protect(int fd, const char *name)
 /* Whether a process is still writing the file, as shown by its lock. The test tries an exclusive
  * lock, because writers of older releases hold only a shared one. It opens the file for writing if
  * it can, because NFS requires that for an exclusive lock. */
-static bool is_being_written(int directory, const char *name)
+static bool is_being_written(const char *name)
 {
     int flags = O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
-    int fd = openat(directory, name, O_RDWR | flags);
+    int fd = open(name, O_RDWR | flags);
     int kind = fd >= 0 ? LOCK_EX : LOCK_SH;
-    if (fd < 0) fd = openat(directory, name, O_RDONLY | flags);
+    if (fd < 0) fd = open(name, O_RDONLY | flags);
     /* If the file cannot be opened to test its lock, assume that nobody is writing it, so that its
      * removal is still tried: that needs no permission to read it. */
     if (fd < 0) return false;
@@ -64,14 +64,13 @@ static bool is_being_written(int directory, const char *name)
     return is_locked;
 }
 
-static bool remove_orphan(int directory, const char *name)
+static bool remove_orphan(const char *name)
 {
     pid_t pid = writer_of(name);
     struct stat about;
     if (pid == 0 || !is_gone(pid)) return false;
-    if (fstatat(directory, name, &about, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(about.st_mode))
-        return false;
-    if (is_being_written(directory, name) || unlinkat(directory, name, 0) < 0) return false;
+    if (lstat(name, &about) < 0 || !S_ISREG(about.st_mode)) return false;
+    if (is_being_written(name) || unlink(name) < 0) return false;
     log_notice("Removed %s (%lld bytes), a temporary file left by an interrupted save", name,
                (long long)about.st_size);
     return true;
@@ -82,8 +81,7 @@ size_t orphans_remove(void)
     DIR *directory = opendir(".");
     if (directory == NULL) return 0;
     size_t count = 0;
-    for (struct dirent *at; (at = readdir(directory)) != NULL;)
-        count += remove_orphan(dirfd(directory), at->d_name);
+    for (struct dirent *at; (at = readdir(directory)) != NULL;) count += remove_orphan(at->d_name);
     closedir(directory);
     return count;
 }

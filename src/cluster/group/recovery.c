@@ -325,6 +325,7 @@ static void act_as_primary(struct cluster *cluster, const struct recovery_case *
     cluster->shown.is_mute = is_valkey && (promotes || was_mute) && !is_in_group;
     if (cluster->shown.is_mute && !was_mute) cluster_emit(cluster, EVENT_RESTART_AWAITS_VALKEY);
     if (!promotes) return;
+    ensure(peer != NULL);
     record_loss_as_primary(cluster, shard, verdict->node);
     if (peer == cluster->me)
         lineage_end_check(cluster, why_primary_serves(shard, verdict));

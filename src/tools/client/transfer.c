@@ -1,6 +1,7 @@
 /* The client side of SYNC: a header line, the snapshot, and then the replication stream. */
 #include "tools/client/transfer.h"
 
+#include "base/ensure.h"
 #include "base/number.h"
 #include "os/channel.h"
 #include <stdio.h>
@@ -63,6 +64,7 @@ bool cli_transfer_start(struct cli_transfer *transfer, struct cli_link *link)
         if (end == 0) { /* empty lines are keepalives while the primary prepares */
             buffer_consume(&transfer->waiting, 1);
         } else if (end > 0) {
+            ensure((size_t)end < waiting.size);
             bool is_right = read_header(transfer, bytes_of(waiting.data, (size_t)end));
             buffer_consume(&transfer->waiting, (size_t)end + 1);
             return is_right;
