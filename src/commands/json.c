@@ -219,6 +219,7 @@ bool json_prepare(struct json_request *request, struct bytes path,
         fault = json_plan_check(&request->plan, request->document);
     if (fault != JSON_NO_MATCH || !operation->has_null_for_miss)
         return json_is_ok(request->call, fault);
+    if (operation->is_wrapped) reply_array(request->call, 1);
     reply_null(request->call);
     return false;
 }
@@ -249,6 +250,7 @@ void json_operate(struct json_request *request, struct bytes path,
     const struct json_value *reported;
     if (!json_prepare(request, path, operation, &reported)) return;
     if (!json_is_ok(request->call, check_replies(request, operation))) return;
+    if (operation->is_wrapped) reply_array(request->call, 1);
     if (request->path.is_legacy)
         operation->reply(request, reported);
     else

@@ -50,6 +50,13 @@ static inline struct bytes json_path_argument(const struct call *call, uint32_t 
     return index < call->argc ? call_arg(call, index) : JSON_DEFAULT_PATH;
 }
 
+/* Whether TYPE, NUMINCRBY and NUMMULTBY answer as Redis does in RESP3. The libraries of Redis
+ * misread the replies of valkey-json, and GLIDE those of Redis. */
+static inline bool json_replies_as_redis(const struct call *call)
+{
+    return call->writer->protocol == 3 && call->session->library == LIBRARY_OF_REDIS;
+}
+
 /* Compiles a JSON path, and adds the values that it matches to the request's selection. */
 enum json_fault json_request_select(struct json_request *request, struct bytes path,
                                     enum json_purpose purpose);
@@ -68,6 +75,7 @@ struct json_operation {
     const char *event;      /* the keyspace notification of a write; NULL for a read */
     bool reports_last; /* with a legacy path (no `$`), reply for the last match, not the first */
     bool has_null_for_miss; /* a legacy path without a match gets null, not an error */
+    bool is_wrapped;        /* a reply that is no error is the only element of an array */
     enum json_fault (*plan)(struct json_request *request, const struct json_value *match);
     void (*reply)(struct json_request *request, const struct json_value *match);
     /* Replies for a matched JSON value of the wrong type. If NULL, the reply is null. */

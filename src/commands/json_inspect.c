@@ -8,6 +8,7 @@
 static void inspect(struct json_request *request, const struct json_operation *operation)
 {
     uint32_t key_at = (uint32_t)request->call->command->keys[0].start;
+    if (request->entry == NULL && operation->is_wrapped) reply_array(request->call, 1);
     if (json_exists_or_null(request))
         json_operate(request, json_path_argument(request->call, key_at + 1), operation);
 }
@@ -36,7 +37,9 @@ static void reply_type(struct json_request *request, const struct json_value *ma
 
 static void type_path(struct json_request *request)
 {
-    inspect(request, &(struct json_operation){ .has_null_for_miss = true, .reply = reply_type });
+    inspect(request, &(struct json_operation){ .has_null_for_miss = true,
+                                               .is_wrapped = json_replies_as_redis(request->call),
+                                               .reply = reply_type });
 }
 
 static void type(struct call *call)

@@ -10,7 +10,7 @@ struct arithmetic {
 };
 
 /* Plans the new value of each matched number, and appends the results to the reply: the last one
- * for a legacy path, otherwise an array of all. */
+ * for a legacy path, otherwise an array of all. Redis has that array under both kinds of path. */
 static enum json_fault plan_results(struct json_request *request,
                                     const struct arithmetic *arithmetic, struct buffer *reply)
 {
@@ -18,7 +18,7 @@ static enum json_fault plan_results(struct json_request *request,
     const struct json_values *matches = &request->selection.matches;
     struct json_numeric operand = json_numeric_of(json_plan_text(plan, request->argument));
     size_t size_max = MAX(plan->limits.size_max, json_document_size(request->document));
-    bool is_legacy = request->path.is_legacy;
+    bool is_legacy = request->path.is_legacy && !json_replies_as_redis(request->call);
     if (!is_legacy) buffer_append_byte(reply, '[');
     for (size_t i = 0; i < matches->count; i++) {
         const struct json_value *match = &matches->items[i];
@@ -41,6 +41,28 @@ static enum json_fault plan_results(struct json_request *request,
     return json_plan_check(plan, request->document);
 }
 
+/* Replies with the elements of `text`, a JSON array of `count` numbers and nulls. */
+static void reply_numbers(struct call *call, struct bytes text, size_t count)
+{
+    reply_array(call, count);
+    struct bytes rest = bytes_of(text.data + 1, text.size - 2);
+    for (size_t i = 0; i < count; i++) {
+        ptrdiff_t comma = bytes_index_of(rest, ',');
+        ensure((comma < 0) == (i == count - 1));
+        struct bytes element = comma < 0 ? rest : bytes_of(rest.data, (size_t)comma);
+        rest = bytes_from(rest, (size_t)(comma + 1));
+        if (json_type_at(element.data) == JSON_NULL) {
+            reply_null(call);
+            continue;
+        }
+        struct json_numeric number = json_numeric_of(element);
+        if (number.is_integer)
+            reply_integer(call, number.integer);
+        else
+            reply_double(call, number.real);
+    }
+}
+
 static void calculate(struct json_request *request, const struct arithmetic *arithmetic)
 {
     struct call *call = request->call;
@@ -55,7 +77,10 @@ static void calculate(struct json_request *request, const struct arithmetic *ari
         return;
     struct buffer reply = { 0 };
     if (json_is_ok(call, plan_results(request, arithmetic, &reply))) {
-        reply_bytes(call, buffer_bytes(&reply));
+        if (json_replies_as_redis(call))
+            reply_numbers(call, buffer_bytes(&reply), request->selection.matches.count);
+        else
+            reply_bytes(call, buffer_bytes(&reply));
         json_commit(request, arithmetic->event);
     }
     buffer_fini(&reply);

@@ -122,6 +122,13 @@ struct blocked {
     struct session_wait wait;
 };
 
+/* In RESP3, some replies of JSON and search have no form that all client libraries can read. */
+enum client_library : uint8_t {
+    LIBRARY_OTHER,
+    LIBRARY_GLIDE,
+    LIBRARY_OF_REDIS, /* node-redis and redis-py */
+};
+
 struct session {
     uint32_t magic;
     uint8_t kind;          /* enum session_kind */
@@ -196,7 +203,7 @@ struct session {
     bool has_logged_in;          /* else it is authenticated only while the default user is open */
     bool was_authenticated;      /* before a RESET */
     bool was_refused_by_standby; /* it was answered READONLY while the cluster was a standby */
-    bool is_glide;               /* its library is GLIDE, which wants other replies of search */
+    enum client_library library; /* by its name in CLIENT SETINFO */
     bool has_published;          /* set by PUBLISH; the node clears it when the reply is due */
 
     /* What CLIENT LIST shows. Texts are owned and never NULL. */

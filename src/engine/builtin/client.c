@@ -47,6 +47,15 @@ static void client_setname(struct call *call)
     reply_ok(call);
 }
 
+/* A name goes on with the language or a framework: GlideJS, redis-py(redisvl_v0.16.0). */
+static enum client_library library_named(struct bytes name)
+{
+    if (bytes_starts_with(name, BYTES("Glide"))) return LIBRARY_GLIDE;
+    if (bytes_starts_with(name, BYTES("node-redis")) || bytes_starts_with(name, BYTES("redis-py")))
+        return LIBRARY_OF_REDIS;
+    return LIBRARY_OTHER;
+}
+
 static void client_setinfo(struct call *call)
 {
     struct bytes option = call_arg(call, 2);
@@ -64,7 +73,7 @@ static void client_setinfo(struct call *call)
         return;
     }
     client_set_text(text, call_arg(call, 3));
-    call->session->is_glide = strncmp(call->session->library_name, "Glide", 5) == 0;
+    call->session->library = library_named(bytes_text(call->session->library_name));
     reply_ok(call);
 }
 

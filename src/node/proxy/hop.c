@@ -51,7 +51,7 @@ struct hop_state proxy_state_of(const struct node *node, const struct session *s
         .is_pinned = keyspace_is_pinned(node->keyspace, (uint32_t)session->db),
         .is_resp3 = session->writer.protocol == 3,
         .is_no_touch = flags & SESSION_NO_TOUCH,
-        .is_glide = session->is_glide,
+        .library = session->library,
         .sync = flags & SESSION_SYNC_CHOSEN ? sync : HOP_SYNC_DEFAULT,
     };
 }

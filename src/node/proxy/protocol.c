@@ -37,7 +37,8 @@ enum {
     IS_GLIDE = 64,
     IS_PART = 128,
     IS_OF_NODE = 256,
-    IS_SHARED = 512
+    IS_SHARED = 512,
+    IS_LIBRARY_OF_REDIS = 1024
 };
 
 static const struct {
@@ -77,8 +78,10 @@ static void state_to_numbers(const struct hop_state *state, uint64_t *numbers)
                         (state->is_pinned ? IS_PINNED : 0) | (state->is_resp3 ? IS_RESP3 : 0) |
                         (state->is_no_touch ? IS_NO_TOUCH : 0) | (state->has_slot ? HAS_SLOT : 0) |
                         (state->answers_ping ? ANSWERS_PING : 0) |
-                        (state->is_glide ? IS_GLIDE : 0) | (state->is_part ? IS_PART : 0) |
-                        (state->is_of_node ? IS_OF_NODE : 0) | (state->is_shared ? IS_SHARED : 0);
+                        (state->library == LIBRARY_GLIDE ? IS_GLIDE : 0) |
+                        (state->library == LIBRARY_OF_REDIS ? IS_LIBRARY_OF_REDIS : 0) |
+                        (state->is_part ? IS_PART : 0) | (state->is_of_node ? IS_OF_NODE : 0) |
+                        (state->is_shared ? IS_SHARED : 0);
     numbers[AT_SYNC] = state->sync;
     numbers[AT_VERSION] = state->version;
     numbers[AT_SLOT] = state->slot;
@@ -101,7 +104,9 @@ static bool state_of_numbers(const uint64_t *numbers, struct hop_state *state)
                                  .is_resp3 = flags & IS_RESP3,
                                  .answers_ping = flags & ANSWERS_PING,
                                  .is_no_touch = flags & IS_NO_TOUCH,
-                                 .is_glide = flags & IS_GLIDE,
+                                 .library = flags & IS_GLIDE              ? LIBRARY_GLIDE
+                                            : flags & IS_LIBRARY_OF_REDIS ? LIBRARY_OF_REDIS
+                                                                          : LIBRARY_OTHER,
                                  .is_part = flags & IS_PART,
                                  .is_of_node = flags & IS_OF_NODE,
                                  .is_shared = flags & IS_SHARED,

@@ -64,7 +64,7 @@ struct hop_state {
     bool is_pinned; /* the proxy's node has `db` in its cluster-pinned-databases */
     bool is_resp3;
     bool is_no_touch;
-    bool is_glide; /* as in struct session; since release 0.6 */
+    enum client_library library;
     /* Since release 0.6: the next request is a part of a gather (gather.h). */
     bool is_part;
     bool is_of_node; /* the part is of no client, so `user` means nothing */

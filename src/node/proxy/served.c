@@ -229,7 +229,7 @@ static void take_state(struct node *node, struct served *served, const struct ho
     session->db = (int32_t)state->db;
     session->writer.protocol = state->is_resp3 ? 3 : 2;
     set_flag(session, SESSION_NO_TOUCH, state->is_no_touch);
-    session->is_glide = state->is_glide;
+    session->library = state->library;
     set_flag(session, SESSION_SYNC_CHOSEN, state->sync != HOP_SYNC_DEFAULT);
     set_flag(session, SESSION_SYNC, state->sync == HOP_SYNC_ON);
     if (state->sync == HOP_SYNC_DEFAULT) synchronous_session_begin(node->engine, session);

@@ -131,5 +131,5 @@ bool index_replies_flat(const struct call *call)
     if (call->writer->protocol == 2) return true;
     int choice = node_of(call)->config->search.resp3_replies;
     if (choice != CONFIG_SEARCH_BY_CLIENT) return choice == CONFIG_SEARCH_ARRAYS;
-    return call->session->is_glide;
+    return call->session->library == LIBRARY_GLIDE;
 }

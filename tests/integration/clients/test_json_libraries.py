@@ -66,10 +66,9 @@ class Tours(eirtest.TestCase):
         self.assertEqual((json.arrtrim(key, "$.a", 1, 2), json.arrlen(key, ".a")), ([2], 2))
         self.assertEqual((json.strappend(key, "x", "$.s"), json.strlen(key, "$.s")), ([3], [3]))
         self.assertEqual(json.toggle(key, "$.t"), [0])
-        # In RESP3, redis-py before version 8 expects Redis's form of this reply, and returns
-        # Valkey's JSON text unparsed.
-        self.assertIn(json.numincrby(key, "$.n", 2), ([3], "[3]") if is_resp3 else ([3],))
-        self.assertEqual(json.type(key, ".o"), "object")
+        self.assertEqual(json.numincrby(key, "$.n", 2), [3])
+        # In RESP3, redis-py before version 8 passes on the array in which Redis wraps the type.
+        self.assertIn(json.type(key, ".o"), ("object", ["object"]) if is_resp3 else ("object",))
         self.assertEqual(json.resp(key, ".a"), ["[", 1, 2])
         self.assertGreater(json.debug("MEMORY", key), 0)
         if hasattr(json, "merge"):

@@ -39,11 +39,12 @@ const nodeRedis = {
         assert.deepEqual(await json.strLen(key, { path: '$.s' }), [3]);
         assert.deepEqual(await json.toggle(key, '$.t'), [0]);
         assert(await json.debugMemory(key) > 0);
-        // In RESP3 the library expects the replies of Redis to these three, and gets Valkey's.
-        const isResp2 = protocol === '2';
-        assert.deepEqual(await json.numIncrBy(key, '$.n', 2), isResp2 ? [3] : '[3]');
-        assert.deepEqual(await json.numMultBy(key, '$.n', 2), isResp2 ? [6] : '[6]');
-        assert.deepEqual(await json.type(key, { path: '$.o' }), isResp2 ? ['object'] : 'object');
+        assert.deepEqual(await json.numIncrBy(key, '$.n', 2), [3]);
+        assert.deepEqual(await json.numMultBy(key, '$.n', 2), [6]);
+        assert.deepEqual(await json.numIncrBy(key, '$.o.*', 0.25), [2.75]);
+        assert.deepEqual(await json.type(key, { path: '$.o' }), ['object']);
+        assert.equal(await json.type(key), 'object');
+        assert.equal(await json.type('{json}none'), null);
         assert.equal(await json.clear(key, { path: '$.a' }), 1);
         assert.equal(await json.del(key, { path: '$.o' }), 1);
         assert.equal(await json.forget(other), 1);
