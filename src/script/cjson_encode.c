@@ -10,7 +10,6 @@
 #include <lauxlib.h>
 #include <limits.h>
 #include <math.h>
-#include <stddef.h>
 #include <stdio.h>
 
 struct encode_level {
@@ -84,7 +83,7 @@ static void write_string(struct encoder *encoder, int index)
 [[noreturn]] static void refuse(struct encoder *encoder, int index, const char *reason)
 {
     luaL_error(encoder->lua, "Cannot serialise %s: %s", luaL_typename(encoder->lua, index), reason);
-    unreachable();
+    __builtin_unreachable(); /* musl lacks the macro of C23 */
 }
 
 /* Prints what `%.*g` would, for the common numbers: those that a decimal of at most `precision`

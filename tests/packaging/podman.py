@@ -73,9 +73,12 @@ def make_image(folder, machine, archive, is_runnable):
 def add_libraries(folder, archive, kind):
     """Puts what the programs are linked with into the image, and a label with its kind."""
     context = folder / "context"
-    for path in re.findall(r"(/\S+) \(", run("ldd", eirtest.eir_server(), eirtest.eir_cli())):
-        (context / "files" / path[1:]).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(path, context / "files" / path[1:])
+    linked = run("ldd", eirtest.eir_server(), eirtest.eir_cli())
+    for name, path in re.findall(r"(?:(\S+) => )?(/\S+) \(", linked):
+        # The image has no ld.so.conf, which this machine may need to find the libraries of its GCC.
+        copy = context / "files" / ("usr/lib/" + name if name else path[1:])
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(path, copy)
     base = run("podman", "pull", "--quiet", "oci-archive:%s" % archive).strip()
     # Podman 4.3 makes Testcontainers wait for every port that the image exposes.
     ports = re.findall(r"(?m)^EXPOSE .*", (ROOT / "packaging/container/Containerfile").read_text())
