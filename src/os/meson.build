@@ -1,4 +1,4 @@
-# musl-gcc finds the unwinder of the other C library, which does not link with musl.
+# musl-gcc finds the unwinder of the other C library, which may not link with musl.
 has_unwinder = cc.links('''
   #include <unwind.h>
   static _Unwind_Reason_Code end(struct _Unwind_Context *at, void *with)
