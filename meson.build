@@ -31,6 +31,10 @@ if (not whole_program and not sanitized and cc.get_id() == 'gcc' and not meson.i
   add_project_arguments('-flto=auto', language: 'c')
   add_project_link_arguments('-flto=auto', language: 'c')
 endif
+if whole_program and cc.get_id() == 'clang'
+  # With Clang's plugin, GNU ld keeps every object open, and Eir has more than the usual limit of 1024.
+  add_project_link_arguments('-fuse-ld=lld', language: 'c')
+endif
 if whole_program and get_option('tests')
   # Objects that can be linked without it too: see tests/meson.build.
   add_project_arguments(cc.get_supported_arguments('-ffat-lto-objects'), language: 'c')
