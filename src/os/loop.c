@@ -30,7 +30,7 @@ static struct loop *create(enum loop_size size)
     loop->wake_fd = wake_fd;
     loop->accepts_max = size == LOOP_SMALL ? 1 : ACCEPTS_A_TURN;
     snprintf(loop->why_epoll, sizeof(loop->why_epoll), "as configured");
-    read_init(loop);
+    loop_read_init(loop);
     return loop;
 }
 
@@ -91,7 +91,7 @@ void loop_destroy(struct loop *loop)
     close(loop->epoll_fd);
     memory_free(loop->places);
     number_list_fini(&loop->paused);
-    read_fini(loop);
+    loop_read_fini(loop);
     memory_free(loop);
 }
 

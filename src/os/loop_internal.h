@@ -164,8 +164,8 @@ size_t uring_wait(struct loop *loop, int timeout_ms, struct loop_event *events, 
 
 /* ---- loop_read.c ---- */
 
-void read_init(struct loop *loop);
-void read_fini(struct loop *loop);
+void loop_read_init(struct loop *loop);
+void loop_read_fini(struct loop *loop);
 /* Puts it in line, unless it is there: there may be something to read, whatever epoll says. */
 void read_later(struct loop *loop, loop_handle handle);
 bool read_is_wanted(const struct loop *loop);

@@ -20,7 +20,7 @@
 
 #define ARENA_ALIGNMENT 64
 
-void read_init(struct loop *loop)
+void loop_read_init(struct loop *loop)
 {
     static const size_t sizes[][2] = {
         [LOOP_FOR_SERVER] = { 2 * MIB, 512 * KIB },
@@ -35,7 +35,7 @@ void read_init(struct loop *loop)
                                                 : memory_alloc(size);
 }
 
-void read_fini(struct loop *loop)
+void loop_read_fini(struct loop *loop)
 {
     if (loop->size == LOOP_FOR_THREAD)
         memory_free_aligned(loop->arena, loop->arena_size[false], ARENA_ALIGNMENT);
