@@ -579,6 +579,9 @@ class Cut(Case):
             with between(self.entry, other):
                 other.start()
                 wait_until(lambda: other.client().info()["master_link_status"] == "up")
+                # A message goes over the bus, whose link may come up after that of replication.
+                wait_until(lambda: any(row["id"] == self.primary.id and row["link"] == "connected"
+                                       for row in eirtest.cluster_nodes(other.client())))
                 other.call("PUBLISH", "news", "missed")
                 self.assertEqual(third.read()[2], b"missed")
                 self.assertEqual(other.stop(), 0)
