@@ -6,6 +6,7 @@ import shutil
 
 import cli
 import eirtest
+import sites
 import slot_moves
 from cluster_cli import eir
 from eirtest import key_in_slot, wait_until
@@ -185,6 +186,24 @@ class Valkey(Older, eirtest.TestCase):
                       eir("import", node.address, "--cluster-from", lone.address, status=1))
         self.assertEqual(lone.call("DBSIZE"), 21)
 
+    def test_an_import_brings_what_every_primary_can_hold(self):
+        lone = self.start_server()
+        lone.call("JSON.SET", "document", "$", 1)
+        lone.call("SET", "string", 1)
+        for module in bloom_filters.MODULES:
+            lone.call("CONFIG", "SET", "bf.module", module)
+            lone.call("BF.ADD", module, "a")
+        for has_older_replica, count in (False, 4), (True, 1):
+            node = self.form([None, self.program()], shards=1,
+                             replicas=int(has_older_replica)).nodes[0]
+            words = "import", node.address, "--cluster-from", lone.address, "--cluster-copy"
+            if has_older_replica:
+                self.assertIn("lacks that type", eir(*words, status=1))
+                self.assertEqual(node.call("DBSIZE"), 0)
+                node.call("CONFIG", "SET", "skip-unsupported-keys", "yes")
+            self.assertEqual("Left out" in eir(*words), count < 4)
+            self.assertEqual(node.call("DBSIZE"), count)
+
     def test_the_operator_can_say_which_module_it_has(self):
         ours, older = self.start_pair()
         self.follow(older, ours)
@@ -196,6 +215,19 @@ class Valkey(Older, eirtest.TestCase):
         wait_until(lambda: "BF.INSERT" in older.log(), 20)
         ours.call("CONFIG", "SET", "bf.peers-have-module", "no")
         wait_until(lambda: not is_linked(older), 20)
+
+
+@eirtest.needs_release
+class Standby(sites.TestCase):
+    def test_it_gets_filters_and_documents(self):
+        for program in eirtest.released_server(), None:
+            active, standby = self.start_sites(self.new_site("a"),
+                                               self.new_site("b", programs=[program]))
+            self.standby("follow", standby, active)
+            self.wait_streaming(standby)
+            self.assertEqual(ask(active.nodes[0], "BF.ADD", "k", 1), 1)
+            active.nodes[0].call("JSON.SET", "d", "$", 1)
+            wait_until(lambda node=standby.nodes[0]: node.call("DBSIZE") == 2)
 
 
 if __name__ == "__main__":

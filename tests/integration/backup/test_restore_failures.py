@@ -182,6 +182,19 @@ class StalledUpload(eirtest.TestCase):
         self.assertEqual(tool.returncode, 1)
 
 
+class Eviction(FailureCase):
+    def test_the_steps_of_a_restore_evict_nothing(self):
+        node = self.start_server(maxmemory="100mb", maxmemory_policy="allkeys-lru")
+        with node.client() as tool:
+            restore_in_steps(tool, self.path, range(16384))
+            tool.call("CONFIG", "SET", "maxmemory", 1)
+            self.assertEqual(tool.call("DBSIZE"), KEYS)
+            tool.call("CONFIG", "SET", "maxmemory", "100mb")
+            tool.call("LOADBACKUP", "SEAL", 1)
+            tool.call("LOADBACKUP", "OPEN", 7)
+        self.assertEqual(node.call("DBSIZE"), KEYS)
+
+
 class Json(FailureCase):
     def test_every_failure_gives_one_document_with_its_reason(self):
         node, gone = self.start_server(), self.new_server().address

@@ -1,4 +1,4 @@
-"""Where the value of cluster-accept-loss comes from: commands and files."""
+"""Where the value of cluster-accept-loss comes from: commands, files, and the last release."""
 import pathlib
 
 import eirtest
@@ -50,6 +50,39 @@ class Changes(NamesCase):
         restart_all(cluster, "yes")
         self.settle(cluster)
         wait_policy(cluster, "auto")
+
+
+@eirtest.needs_release
+class Upgrade(voters.VotersCase):
+    def form_released(self, **options):
+        cluster = self.new_cluster(1, 3, **options)
+        for node in cluster.nodes:
+            node.program = eirtest.released_server()
+        return self.settle(cluster.start())
+
+    def roll(self, cluster, program):
+        for node in cluster.nodes:
+            node.stop()
+            node.program = program
+            node.start()
+            self.settle(cluster)
+
+    def test_the_value_of_the_files_stays(self):
+        cluster = self.form_released(cluster_accept_loss="no")
+        self.roll(cluster, eirtest.eir_server())
+        wait_policy(cluster, "no")
+
+    @eirtest.long
+    def test_the_value_of_a_command_stays_there_and_back(self):
+        cluster = self.form_released()
+        cluster.nodes[0].call("CONFIG", "SET", OPTION, "no")
+        self.roll(cluster, eirtest.eir_server())
+        wait_policy(cluster, "no")
+        cluster.nodes[0].call("CONFIG", "SET", OPTION, "auto")
+        self.roll(cluster, eirtest.released_server())
+        wait_policy(cluster, "auto")
+        for node in cluster.nodes:
+            self.assertNotIn("does not know the option", node.log())
 
 
 if __name__ == "__main__":

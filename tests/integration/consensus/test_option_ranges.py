@@ -291,6 +291,43 @@ class Warnings(RangesCase):
             server.call("CONFIG", "SET", *words)
             wait_until(lambda: server.log().count(self.TEXT) == count)
 
+    @eirtest.needs_release
+    def test_an_earlier_release_gets_only_the_usable_value(self):
+        cluster = self.new_cluster(1, 3, cluster_secret="sesame",
+                                   cluster_share="cluster-node-timeout")
+        new, old, _ = cluster.nodes
+        old.program = eirtest.released_server()
+        cluster.start()
+        self.commit(cluster, "cluster-node-timeout", 0)
+        self.wait(cluster, lambda: old.call("CONFIG", "GET", "cluster-node-timeout")[1] == b"100",
+                  "the earlier release has the value")
+        wait_until(lambda: self.TEXT in new.log())
+
+    @eirtest.needs_release
+    def test_an_adjusted_value_is_no_changed_file_at_an_upgrade_or_on_the_way_back(self):
+        later = {"cluster-link-sendbuf-limit": 8000000, "repl-backlog-size": 2000000}
+        cluster = self.new_cluster(1, 2, cluster_secret="sesame", cluster_secret_required="yes",
+                                   cluster_share=" ".join([*later, "maxmemory"]),
+                                   **dict.fromkeys(later, 16000))
+        for node in cluster.nodes:
+            node.program = eirtest.released_server()
+        cluster.start()
+        for name, value in later.items():
+            self.commit(cluster, name, value)
+        for size, program in (10 ** 8, eirtest.eir_server()), (10 ** 9, eirtest.released_server()):
+            for node in cluster.nodes:
+                node.stop()
+                node.program, node.options["maxmemory"] = program, size
+                node.start()
+                cluster.wait_ok()
+            # Wait for the changed maxmemory, which proves that the cluster has checked the nodes'
+            # configuration files for changes. The options that did not change in the files must
+            # keep their current values.
+            for node in cluster.nodes:
+                wait_until(lambda: int(node.call("CONFIG", "GET", "maxmemory")[1]) == size)
+                for name, value in later.items():
+                    self.assertEqual(int(node.call("CONFIG", "GET", name)[1]), value)
+
 
 @eirtest.soak
 class Singly(RangesCase):
