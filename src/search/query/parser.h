@@ -1,5 +1,5 @@
 /* What the files that parse an FT.SEARCH share: request.c reads the options, query.c the operators,
- * and query_terms.c and query_vector.c the clauses. */
+ * and query_terms.c, query_numbers.c and query_vector.c the clauses. */
 #ifndef EIR_SEARCH_QUERY_PARSER_H
 #define EIR_SEARCH_QUERY_PARSER_H
 
@@ -102,8 +102,14 @@ bool query_term_follows(const struct query_parser *parser);
 struct query_node *query_parse_term(struct query_parser *parser);
 /* This begins at the first percent sign. */
 struct query_node *query_parse_fuzzy(struct query_parser *parser);
-/* These begin after the opening bracket, and at the operator. */
+/* This begins after the opening brace. */
 struct query_node *query_parse_tags(struct query_parser *parser, const struct search_field *field);
+/* Reads the value of SLOP, or of $slop. -1 stands for any distance. */
+bool query_slop_parse(struct bytes text, uint32_t *slop);
+
+/* ---- query_numbers.c ---- */
+
+/* These begin after the opening bracket, and at the operator. */
 struct query_node *query_parse_range(struct query_parser *parser, const struct search_field *field);
 /* Counts the values in brackets, up to four. They tell a circle from a range. */
 unsigned query_count_values(const struct query_parser *parser);
@@ -122,8 +128,6 @@ struct query_node *query_range(struct query_parser *parser, const struct search_
                                struct query_bound min, struct query_bound max);
 struct query_node *query_circle(struct query_parser *parser, const struct search_field *field,
                                 const struct search_circle *circle);
-/* Reads the value of SLOP, or of $slop. -1 stands for any distance. */
-bool query_slop_parse(struct bytes text, uint32_t *slop);
 
 /* ---- query_vector.c ---- */
 

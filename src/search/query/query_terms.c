@@ -1,10 +1,9 @@
-/* The clauses of a query on TEXT, TAG, NUMERIC and GEO fields.
+/* The clauses of a query on TEXT and TAG fields.
  *
  * A parameter's value goes straight into a node and never reaches the lexer, so nothing in it can
  * act as syntax. */
 #include "base/number.h"
 #include "search/query/parser.h"
-#include <math.h>
 
 /* ---- What words and tags share ---- */
 
@@ -281,133 +280,4 @@ struct query_node *query_parse_tags(struct query_parser *parser, const struct se
         node_list_add(&tags, parse_tag(parser, field));
     parser->lexer.language = parser->definition->language;
     return parser_join(parser, QUERY_OR, tags);
-}
-
-/* ---- Numbers ---- */
-
-bool query_bound_parse(struct bytes text, struct query_bound *bound)
-{
-    bound->is_excluded = text.size > 0 && text.data[0] == '(';
-    return number_parse_double(bound->is_excluded ? bytes_from(text, 1) : text, &bound->value);
-}
-
-struct query_node *query_range(struct query_parser *parser, const struct search_field *field,
-                               struct query_bound min, struct query_bound max)
-{
-    double low = min.is_excluded ? nextafter(min.value, INFINITY) : min.value;
-    double high = max.is_excluded ? nextafter(max.value, -INFINITY) : max.value;
-    bool is_empty = low > high || (min.value == max.value && (min.is_excluded || max.is_excluded));
-    if (field == NULL || is_empty) return parser_node(parser, QUERY_NONE);
-
-    struct query_node *node = parser_node(parser, QUERY_RANGE);
-    if (node == NULL) return NULL;
-    node->field = (uint32_t)(field - parser->definition->fields);
-    node->min = low;
-    node->max = high;
-    return node;
-}
-
-static bool read_number(struct query_parser *parser, struct query_bound *bound)
-{
-    struct lexer *lexer = &parser->lexer;
-    lexer_skip_space(lexer);
-    size_t offset = lexer->at;
-    struct bytes text = lexer_number(lexer);
-    bool is_negated = bytes_equal(text, BYTES("-"));
-    bool has_only_sign = text.size == 0 || is_negated || bytes_equal(text, BYTES("+"));
-    if (!has_only_sign || lexer_peek(lexer, 0) != '$') {
-        if (query_bound_parse(text, bound)) return true;
-        lexer->at = offset;
-        parser_fail_syntax(parser);
-        return false;
-    }
-    if (!parser_parameter(parser, &text)) return false;
-    if (!query_bound_parse(text, bound)) {
-        parser_fail(parser, offset, "Bad range: `%s` is no number,", search_shown(text).text);
-        return false;
-    }
-    if (is_negated) bound->value = -bound->value;
-    return true;
-}
-
-static bool read_bound(struct query_parser *parser, struct query_bound *bound)
-{
-    lexer_skip_space(&parser->lexer);
-    bool is_excluded = lexer_accept(&parser->lexer, "(");
-    if (!read_number(parser, bound)) return false;
-    bound->is_excluded |= is_excluded;
-    return true;
-}
-
-struct query_node *query_parse_range(struct query_parser *parser, const struct search_field *field)
-{
-    struct query_bound min;
-    if (!read_bound(parser, &min)) return NULL;
-    struct query_bound max = min;
-    bool is_single = !min.is_excluded && lexer_skip_space(&parser->lexer) == ']';
-    if (!is_single && !read_bound(parser, &max)) return NULL;
-    return parser_expect(parser, "]") ? query_range(parser, field, min, max) : NULL;
-}
-
-struct query_node *query_parse_comparison(struct query_parser *parser,
-                                          const struct search_field *field)
-{
-    struct lexer *lexer = &parser->lexer;
-    int first = lexer_peek(lexer, 0);
-    bool has_equals = lexer_peek(lexer, 1) == '=';
-    if (first != '<' && first != '>' && !has_equals) return parser_fail_syntax(parser);
-    lexer->at += has_equals ? 2 : 1;
-
-    struct query_bound bound;
-    if (!read_number(parser, &bound)) return NULL;
-    bound.is_excluded = !has_equals;
-    struct query_bound min = first == '<' ? (struct query_bound){ .value = -INFINITY } : bound;
-    struct query_bound max = first == '>' ? (struct query_bound){ .value = INFINITY } : bound;
-    struct query_node *range = query_range(parser, field, min, max);
-    return first == '!' ? parser_wrap(parser, QUERY_NOT, range) : range;
-}
-
-/* ---- Circles ---- */
-
-struct query_node *query_circle(struct query_parser *parser, const struct search_field *field,
-                                const struct search_circle *circle)
-{
-    struct query_node *node = parser_node(parser, field != NULL ? QUERY_RADIUS : QUERY_NONE);
-    if (node == NULL || field == NULL) return node;
-    node->field = (uint32_t)(field - parser->definition->fields);
-    node->circle = memcpy(parser_alloc_zero(parser, sizeof(*circle)), circle, sizeof(*circle));
-    return node;
-}
-
-unsigned query_count_values(const struct query_parser *parser)
-{
-    struct lexer ahead = parser->lexer;
-    for (unsigned count = 0; count < 4; count++) {
-        lexer_skip_space(&ahead);
-        size_t size = lexer_number(&ahead).size;
-        if (lexer_accept(&ahead, "$")) size += lexer_name(&ahead).size;
-        if (size == 0) return count;
-    }
-    return 4;
-}
-
-struct query_node *query_parse_circle(struct query_parser *parser, const struct search_field *field)
-{
-    size_t offset = parser->lexer.at;
-    struct query_bound longitude, latitude, radius;
-    if (!read_number(parser, &longitude) || !read_number(parser, &latitude) ||
-        !read_number(parser, &radius))
-        return NULL;
-    struct bytes unit;
-    if (lexer_skip_space(&parser->lexer) == '$')
-        parser_parameter(parser, &unit);
-    else
-        unit = lexer_name(&parser->lexer);
-    if (!parser_expect(parser, "]")) return NULL;
-
-    struct search_circle circle;
-    struct geo_point center = { longitude.value, latitude.value };
-    const char *fault = search_circle_init(&circle, center, radius.value, unit);
-    if (fault != NULL) return parser_fail(parser, offset, "%s", fault);
-    return query_circle(parser, field, &circle);
 }
