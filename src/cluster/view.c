@@ -1,6 +1,7 @@
 /* The cluster as this node sees it: reads for replies, redirects and checkers. Changes nothing. */
 #include "cluster/view.h"
 
+#include "base/release.h"
 #include "base/error_text.h"
 #include "cluster/group/group.h"
 #include "cluster/placement/rules.h"
@@ -119,6 +120,15 @@ bool cluster_peer_lacks_search(const struct cluster *cluster, size_t index)
 {
     const struct peer *peer = peer_at(cluster, index);
     return peer != cluster->me && peer->answered_ms != 0 && !peer->is_eir;
+}
+
+bool cluster_has_older_member(const struct cluster *cluster)
+{
+    for (size_t i = 1; i < cluster_peer_count(cluster); i++) {
+        const struct peer *peer = peer_at(cluster, i);
+        if (peer->release != 0 && peer->release < RELEASE) return true;
+    }
+    return false;
 }
 
 bool cluster_peer_has_indexes(const struct cluster *cluster, size_t index)

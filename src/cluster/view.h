@@ -55,6 +55,8 @@ bool cluster_peer_has_crashed(const struct cluster *cluster, size_t index);
 bool cluster_peer_lacks_search(const struct cluster *cluster, size_t index);
 /* Whether it had a search index when it last sent a message (myself: false). */
 bool cluster_peer_has_indexes(const struct cluster *cluster, size_t index);
+/* Whether any member ran an earlier release of Eir when it last sent a message. */
+bool cluster_has_older_member(const struct cluster *cluster);
 /* Its cluster-pinned-databases, borrowed until the next step; NULL: it has not answered yet. */
 const struct database_set *cluster_peer_pinned(const struct cluster *cluster, size_t index);
 /* Index of the primary that it follows; -1: it is a primary, or its primary is unknown. */

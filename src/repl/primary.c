@@ -4,6 +4,7 @@
 #include "base/compress.h"
 #include "base/ensure.h"
 #include "base/memory.h"
+#include "base/release.h"
 #include "base/number.h"
 #include "repl/internal.h"
 
@@ -533,6 +534,15 @@ void primary_each(const struct primary *primary, time_ms now_ms,
         follower_look(follower, now_ms, &view);
         visit(context, &view);
     }
+}
+
+bool primary_has_older_follower(const struct primary *primary)
+{
+    LIST_EACH(&primary->followers, const struct follower, follower, in_followers)
+    {
+        if (follower->release != 0 && follower->release < RELEASE) return true;
+    }
+    return false;
 }
 
 const struct primary_counts *primary_counts(const struct primary *primary)

@@ -188,6 +188,8 @@ const char *follower_state_text(enum follower_state state);
 /* Everybody that is a replica, in the order of their coming. */
 void primary_each(const struct primary *primary, time_ms now_ms,
                   void (*visit)(void *context, const struct follower_view *view), void *context);
+/* Whether a replica or a standby runs an earlier release of Eir. */
+bool primary_has_older_follower(const struct primary *primary);
 
 /* ---- a standby (standby.c), which primary_each and the counts above leave out ---- */
 

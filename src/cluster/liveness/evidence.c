@@ -37,7 +37,7 @@ static void become_valkey(struct cluster *cluster, struct peer *peer)
     ensure(peer->is_eir);
     peer->is_eir = false;
     peer->has_heartbeats = peer->has_indexes = false;
-    peer->eir_flags = 0;
+    peer->eir_flags = peer->release = 0;
     peer->cluster_id = 0;
     peer->incarnation = 0;
     cluster_emit(cluster, EVENT_NODE_BECAME_VALKEY, .node = event_peer(peer));
@@ -64,6 +64,7 @@ void evidence_on_message(struct cluster *cluster, struct peer *peer,
     if (is_first) peer->is_downgraded = false;
     peer->has_heartbeats = message->eir.has_heartbeats;
     peer->has_indexes = message->eir.has_indexes;
+    peer->release = message->eir.release;
     unsigned kept = message->type == MESSAGE_FAIL ? EIR_NO_DISK : 0; /* it is EIR_HARD there */
     peer->eir_flags = (uint8_t)((message->eir.flags & ~kept) | (peer->eir_flags & kept));
     peer->cluster_id = message->eir.cluster_id;

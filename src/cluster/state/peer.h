@@ -158,6 +158,7 @@ struct peer {
     uint8_t vote_right; /* enum vote_right; voters.c */
     uint8_t eir_flags;
     bool has_heartbeats, has_indexes; /* from its Eir header */
+    uint8_t release;                  /* from there too, as in base/release.h; 0: unknown */
     uint64_t incarnation; /* from its Eir header; 0: unknown */
     uint64_t in_sync_incarnation; /* of its process in that set; 0: none is */
     uint64_t cluster_id;

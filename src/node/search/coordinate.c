@@ -15,6 +15,7 @@
 #include "node/proxy/gather.h"
 #include "node/search/cursors.h"
 #include "node/search/query.h"
+#include "node/search/upgrade.h"
 #include "resp/read.h"
 
 /* Shards disagree while a definition or the end of a migration is on its way to them. The query is
@@ -91,14 +92,15 @@ static void ask(struct coordination *coordination, struct call *call, struct byt
     const struct query_style *style = &coordination->style;
     char dialect = (char)('0' + style->default_dialect), timeout[NUMBER_TEXT_MAX];
     bool may_count = request.reach == GATHER_PRIMARIES && !coordination->has_counted;
-    char flags = (char)('0' + style->is_flat * PART_IS_FLAT +
-                        style->is_profiled * PART_IS_PROFILED + may_count * PART_MAY_COUNT);
+    int flags = style->is_flat * PART_IS_FLAT + style->is_profiled * PART_IS_PROFILED +
+                may_count * PART_MAY_COUNT + style->all_upgraded * PART_ALL_UPGRADED;
+    char flags_text[NUMBER_TEXT_MAX];
     struct bytes *argv = memory_alloc((PART_ARGUMENTS + (size_t)call->argc) * sizeof(*argv));
     argv[0] = BYTES("FT._PART");
     argv[1] = scope;
     argv[2] = bytes_of(&dialect, 1);
     argv[3] = bytes_of(timeout, number_print(style->timeout_ms, timeout));
-    argv[4] = bytes_of(&flags, 1);
+    argv[4] = bytes_of(flags_text, number_print(flags, flags_text));
     argv[5] =
         coordination->statistics.size > 0 ? buffer_bytes(&coordination->statistics) : BYTES_EMPTY;
     memcpy(argv + PART_ARGUMENTS, call->argv, call->argc * sizeof(*argv));
@@ -317,6 +319,7 @@ static enum coordination_state repeat_or_fail(struct coordination *coordination,
         return COORDINATION_ANSWERED;
     }
     forget_parts(coordination);
+    coordination->style.all_upgraded &= members_are_upgraded(node_of(call));
     coordination->repeat_at_ms = call->now_ms + REPEAT_PAUSE_MS;
     return COORDINATION_PAUSES;
 }

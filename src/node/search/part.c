@@ -125,6 +125,7 @@ static bool read_style(const struct call *call, struct shard_part *part)
     style->default_dialect = (unsigned)dialect;
     style->is_flat = flags & PART_IS_FLAT;
     style->is_profiled = flags & PART_IS_PROFILED;
+    style->all_upgraded = flags & PART_ALL_UPGRADED;
     part->only_counts = flags & PART_MAY_COUNT;
     return number_parse(call_arg(call, 3), &style->timeout_ms) && style->timeout_ms >= 0;
 }
@@ -191,6 +192,9 @@ static void reply_result(struct call *inner, const struct shard_part *part)
                                .moves = buffer_bytes(&moves),
                                .profile = part->profile,
                                .page = part->page };
+    /* Only for 0.6: the coordinator may not have heard of such a shard yet. Its part then differs
+     * from this one, and the query is repeated. */
+    if (part->style.all_upgraded) head.digest = ~head.digest;
     if (head.kind == PART_AGGREGATION || head.kind == PART_INFO)
         stored_write(entry, INDEX_LOAD, &record);
     head.record = buffer_bytes(&record);

@@ -9,6 +9,7 @@
 #include "engine/wait/yield.h"
 #include "node/core/state.h"
 #include "node/search/cursors.h"
+#include "node/search/upgrade.h"
 #include "search/arguments.h"
 
 struct query {
@@ -35,7 +36,8 @@ static struct query *query_create(const struct call *call)
     struct query *query = memory_alloc(sizeof(*query));
     *query = (struct query){ .style = { .default_dialect = (unsigned)options->default_dialect,
                                         .timeout_ms = options->timeout_ms,
-                                        .is_flat = index_replies_flat(call) } };
+                                        .is_flat = index_replies_flat(call),
+                                        .all_upgraded = members_are_upgraded(node_of(call)) } };
     return query;
 }
 

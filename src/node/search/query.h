@@ -21,6 +21,9 @@ struct query_style {
     time_ms timeout_ms; /* 0: none */
     bool is_flat;
     bool is_profiled;
+    /* Only for 0.6: all members run this release. Otherwise a part must mean to each shard, and to
+     * the node that merges, what it means to 0.6. That release never sets the flag in FT._PART. */
+    bool all_upgraded;
 };
 
 /* ---- query_steps.c. A function that returns NULL has replied ---- */
@@ -87,9 +90,14 @@ struct shard_profiles coordination_profiles(const struct coordination *coordinat
 #define PART_SCOPE_OWNED "owned" /* the slots that the shard has */
 #define PART_SCOPE_WHOLE "whole" /* the same, if the index has one owner */
 #define PART_ARGUMENTS   6       /* before the client's command */
-/* With the last, a shard whose result depends on statistics answers with only its own. It is then
- * asked again, with their sums. */
-enum part_flag { PART_IS_FLAT = 1, PART_IS_PROFILED = 2, PART_MAY_COUNT = 4 };
+enum part_flag {
+    PART_IS_FLAT = 1,
+    PART_IS_PROFILED = 2,
+    /* A shard whose result depends on statistics answers with only its own. It is then asked again,
+     * with their sums. */
+    PART_MAY_COUNT = 4,
+    PART_ALL_UPGRADED = 8, /* Only for 0.6: it ignores this flag */
+};
 
 /* A part's `moves` are a list of these. */
 struct part_move {

@@ -1,0 +1,16 @@
+/* Only for 0.6: what search must not use while some nodes still run that release. */
+#ifndef EIR_NODE_SEARCH_UPGRADE_H
+#define EIR_NODE_SEARCH_UPGRADE_H
+
+#include "engine/call.h"
+
+struct node;
+
+/* For queries: no member of the cluster is known to run 0.6. True without a cluster. */
+bool members_are_upgraded(const struct node *node);
+/* For definitions: nor is a replica or a standby of this node, which would drop the index. */
+bool copies_are_upgraded(const struct node *node);
+/* `what` is the command or option that 0.6 does not have. */
+void reply_needs_upgrade(struct call *call, const char *what);
+
+#endif
