@@ -42,6 +42,37 @@ class Mixed(mixed_stories.Deaths, mixed_stories.InPlace):
         self.there_and_back(cluster.nodes, [EIR])
         self.assertEqual(set(map(voters.is_on, cluster.nodes)), {True})
 
+    def test_functions_stay_through_an_upgrade_and_back_in_streams_and_full_syncs(self):
+        cluster = self.start_cluster(shards=1, replicas=1, programs=[program_of(RELEASED)],
+                                     repl_diskless_sync_delay=0)
+        nodes, names = cluster.nodes, []
+
+        def load(primary):
+            names.append("f%d" % len(names))
+            primary.call("FUNCTION", "LOAD", "#!lua name={0}\nredis.register_function('{0}', "
+                         "function(k) return redis.call('incr', k[1]) end)".format(names[-1]))
+
+        for kind in EIR, RELEASED:
+            for syncs_fully in True, False:  # the releases differ in the first round
+                primary, = cluster.primaries()
+                replica, = cluster.replicas_of(primary)
+                load(primary)
+                self.change(nodes, replica, kind)
+                if syncs_fully:
+                    before = info(primary, "stats")["sync_full"]
+                    # Twice, since a primary also continues the stream of its former id.
+                    primary.client().pipeline([("DEBUG", "CHANGE-REPL-ID")] * 2)
+                    primary.call("CLIENT", "KILL", "TYPE", "replica")
+                    eirtest.wait_until(lambda primary=primary, before=before:
+                                       info(primary, "stats")["sync_full"] != before)
+                load(primary)
+                primary.call("DEL", "n")
+                eirtest.wait_replicated(primary)
+                voters.promote(cluster, replica)
+                self.assertEqual([replica.call("FCALL", name, 1, "n") for name in names],
+                                 list(range(1, len(names) + 1)))
+            self.assertEqual({kind_of(node) for node in nodes}, {kind})
+
     def test_a_cluster_with_a_password_is_upgraded_node_by_node(self):
         cluster = self.start_cluster(shards=3, replicas=1, programs=[program_of(RELEASED)],
                                      password="sesame", primaryauth="sesame")

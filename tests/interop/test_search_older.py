@@ -4,8 +4,9 @@ import os
 import shutil
 
 import eirtest
+import slot_moves
 from eirtest import wait_replicated, wait_until
-from formats import search_indexes
+from formats import search_indexes, sharded_indexes
 
 SAMPLES = os.path.join(eirtest.ROOT, "tests", "data", "released", "search")
 ITEMS = [b"item:%d" % i for i in range(4)]
@@ -57,6 +58,26 @@ class Older:
 class Valkey(Older, eirtest.TestCase):
     def program(self):
         return eirtest.peer("valkey-server")
+
+    def test_as_a_shard_it_stops_queries_until_it_runs_eir(self):
+        cluster = self.start_cluster(shards=1, replicas=0, form="commands", appendonly="yes")
+        source = cluster.nodes[0]
+        sharded_indexes.define(source)
+        sharded_indexes.fill(cluster)
+        older = self.start_peer(cluster_enabled="yes", appendonly="yes")
+        source.call("CLUSTER", "MEET", "127.0.0.1", older.port)
+        cluster.nodes.append(older)
+        cluster.wait_ok()
+        slot_moves.move(source, older, 0, 8000)
+        wait_until(lambda: cluster.primary_of(0) is older)
+        self.assertIn("on every primary", str(source.client().ask("FT.SEARCH", "shop", "*")))
+
+        older.stop()
+        older.program = eirtest.eir_server()
+        older.start()
+        cluster.wait_ok()
+        sharded_indexes.wait_names([older], [b"shop"])
+        sharded_indexes.check(cluster.nodes)
 
 
 if __name__ == "__main__":

@@ -270,6 +270,8 @@ class Samples(eirtest.TestCase):
         self.assertGreater(int(voters.info(first)["eir_metadata_version"]), expected["version"])
         self.assertEqual(sorted(row[:2] for row in first.call("CLUSTER", "SLOTS")),
                          expected["ranges"])
+        # These metadata are older than the option, and their cluster chose its voters so.
+        self.assertEqual(first.call("CONFIG", "GET", "cluster-voter-preference")[1], b"replicas")
         cluster.primary_of(0).kill()
         with cluster.client() as client:
             for number in range(expected["keys"]):
@@ -313,6 +315,20 @@ class Samples(eirtest.TestCase):
             os.remove(os.path.join(last.folder, name))
         last.start()
         eirtest.wait_until(lambda: former_id not in first.call("CLUSTER", "NODES").decode(), 30)
+
+    def test_a_stored_value_that_no_node_can_use_is_adjusted(self):
+        option = "cluster-node-timeout"
+        cluster = eirtest.Cluster(shards=1, replicas=2, cluster_secret="sesame",
+                                  cluster_share=option, repl_diskless_sync_delay=0)
+        self._servers += cluster.nodes
+        for node in cluster.nodes:
+            self.copy_into(node, os.path.join(SAMPLES, "unusable", node.name))
+            node.start()
+        for node in cluster.nodes:
+            eirtest.wait_until(lambda node=node: "0 is outside the usable range, and counts as 100"
+                               in node.log(), 30)
+        eirtest.wait_until(lambda: cluster.nodes[0].call("CONFIG", "SET", option, 15000), 30)
+        cluster.wait_ok()
 
     def test_a_shard_with_an_in_sync_set_recovers_without_consent(self):
         """To recover without an operator, the shard must read two things in the released sample
