@@ -1,5 +1,5 @@
-/* Reads the values of a key by a definition. The rules are those of Redis: a missing value, or a
- * JSON null, is no value, but one of the wrong kind keeps the whole key out of the index. */
+/* Reads the values of a key by a definition. A missing value, or a JSON null, is no value. One that
+ * does not fit leaves out its whole field, so that no query is answered from half an array. */
 #include "search/document.h"
 
 #include "base/ensure.h"
@@ -62,6 +62,7 @@ static void add_own_text(struct key_reading *reading, size_t start)
 static void finish(struct search_document *document)
 {
     document->values = (void *)document->room.data;
+    document->misfits = (void *)document->misfit_room.data;
     size_t at = 0;
     for (size_t i = 0; at < document->texts.size; i++) {
         ensure(i < document->value_count);
@@ -103,10 +104,10 @@ static bool read_hash_field(struct key_reading *reading, const struct hash *hash
         document->due_ms = MIN(document->due_ms, item.expiry_ms);
 
     if (field->type == FIELD_NUMERIC) {
-        double number;
+        struct numeric number;
         document->work += (int64_t)(item.value.size / BYTES_PER_WORK);
-        if (!number_parse_double(item.value, &number)) return refuse(reading, "is not a number");
-        add_value(reading)->number = number + 0.0; /* -0 becomes 0 */
+        if (!numeric_parse(item.value, &number)) return refuse(reading, "is not a number");
+        add_value(reading)->number = number;
         return true;
     }
     if (field->type == FIELD_VECTOR && !check_blob(reading, item.value)) return false;
@@ -145,10 +146,23 @@ static bool refuse_type(struct key_reading *reading, enum json_type type)
     return false;
 }
 
-static double read_number(struct key_reading *reading, const struct json_value *number)
+static struct numeric numeric_of_json(struct bytes text)
+{
+    struct numeric number = numeric_of_double(json_numeric_of(text).real + 0.0);
+    if (fabs(number.real) >= NUMERIC_LARGE_MIN) numeric_parse(text, &number);
+    return number;
+}
+
+static double read_element(struct key_reading *reading, const struct json_value *number)
 {
     reading->document->work += 2 * WORK_PER_VALUE;
     return json_numeric_of(json_value_text(number)).real;
+}
+
+static void add_number(struct key_reading *reading, struct bytes text)
+{
+    reading->document->work += 2 * WORK_PER_VALUE;
+    add_value(reading)->number = numeric_of_json(text);
 }
 
 static void add_string(struct key_reading *reading, struct bytes string)
@@ -171,7 +185,7 @@ static bool read_scalar(struct key_reading *reading, const struct json_value *va
     if (type == JSON_NULL) return true;
 
     if (type == JSON_NUMBER && wanted == FIELD_NUMERIC)
-        add_value(reading)->number = read_number(reading, value) + 0.0;
+        add_number(reading, json_value_text(value));
     else if (type == JSON_STRING && wanted != FIELD_NUMERIC)
         add_string(reading, json_value_text(value));
     else if (type == JSON_BOOLEAN && wanted == FIELD_TAG && is_alone)
@@ -205,7 +219,7 @@ static bool read_vector(struct key_reading *reading, const struct json_value *ar
         if (!json_cursor_next(&cursor, &element)) ensure_unreachable();
         if (json_value_type(&element) != JSON_NUMBER)
             return refuse(reading, "has a vector with an element that is not a number");
-        vector_element_write(options->type, read_number(reading, &element), elements + at);
+        vector_element_write(options->type, read_element(reading, &element), elements + at);
     }
     if (!vector_is_finite(options->type, bytes_of(elements, size)))
         return refuse(reading, "has a vector with a number that is too large for its type");
@@ -374,21 +388,40 @@ static enum document_result apply_filter(struct key_reading *reading,
 
 /* --- keys --- */
 
-/* This comes last, since only then do all texts have their addresses. */
-static bool read_points(struct key_reading *reading, const struct search_definition *definition)
+/* How far the reading had got before a field. */
+struct reading_mark {
+    size_t value_count, texts_size;
+};
+
+static bool read_points(struct key_reading *reading, struct reading_mark mark)
 {
     struct search_document *document = reading->document;
-    for (size_t i = 0; i < document->value_count; i++) {
-        struct search_value *value = &document->values[i];
-        reading->field = &definition->fields[value->field];
-        if (reading->field->type != FIELD_GEO) continue;
+    struct search_value *values = (void *)document->room.data;
+    for (size_t i = mark.value_count, at = mark.texts_size; i < document->value_count; i++) {
+        struct bytes text = values[i].text;
+        if (text.data == NULL) {
+            text.data = document->texts.data + at;
+            at += text.size;
+        }
         struct geo_point point;
-        document->work += 4 * WORK_PER_VALUE + (int64_t)(value->text.size / BYTES_PER_WORK);
-        if (!search_point_parse(value->text, &point))
+        document->work += 4 * WORK_PER_VALUE + (int64_t)(text.size / BYTES_PER_WORK);
+        if (!search_point_parse(text, &point))
             return refuse(reading, "is no longitude and latitude on the map");
-        value->number = search_point_number(point);
+        values[i].number = numeric_of_double(search_point_number(point));
     }
     return true;
+}
+
+static void leave_out_field(struct key_reading *reading, struct reading_mark mark)
+{
+    struct search_document *document = reading->document;
+    document->value_count = mark.value_count;
+    document->room.size = mark.value_count * sizeof(struct search_value);
+    document->texts.size = mark.texts_size;
+    struct search_misfit misfit = { reading->field_index, *reading->error };
+    buffer_append(&document->misfit_room, bytes_of(&misfit, sizeof(misfit)));
+    document->misfit_count++;
+    document->work += 8 * WORK_PER_VALUE;
 }
 
 /* False: the key is of another type. */
@@ -397,9 +430,11 @@ static bool begin(struct key_reading *reading, const struct search_definition *d
 {
     struct search_document *document = reading->document;
     buffer_trim(&document->room, KEPT_SIZE_MAX);
+    buffer_trim(&document->misfit_room, KEPT_SIZE_MAX);
     buffer_trim(&document->texts, KEPT_SIZE_MAX);
     document->values = NULL;
-    document->value_count = 0;
+    document->misfits = NULL;
+    document->value_count = document->misfit_count = 0;
     document->has_score = false;
     document->language = NULL;
     document->expiry_ms = entry_expiry_ms(entry);
@@ -415,22 +450,20 @@ static bool begin(struct key_reading *reading, const struct search_definition *d
 }
 
 /* Reads the fields from the reading's `field_index` up to `end`. */
-static enum document_result read_fields(struct key_reading *reading,
-                                        const struct search_definition *definition,
-                                        const struct entry *entry, size_t end)
+static void read_fields(struct key_reading *reading, const struct search_definition *definition,
+                        const struct entry *entry, size_t end)
 {
+    struct search_document *document = reading->document;
     const void *value = entry_value(entry);
     for (; reading->field_index < end; reading->field_index++) {
         reading->field = &definition->fields[reading->field_index];
-        if (definition->is_json ? read_json_field(reading, value) : read_hash_field(reading, value))
-            continue;
-        reading->document->value_count = 0;
-        return DOCUMENT_BAD;
+        struct reading_mark mark = { document->value_count, document->texts.size };
+        bool fits =
+            definition->is_json ? read_json_field(reading, value) : read_hash_field(reading, value);
+        if (fits && reading->field->type == FIELD_GEO) fits = read_points(reading, mark);
+        if (!fits) leave_out_field(reading, mark);
     }
-    finish(reading->document);
-    if (read_points(reading, definition)) return DOCUMENT_READ;
-    reading->document->value_count = 0;
-    return DOCUMENT_BAD;
+    finish(document);
 }
 
 enum document_result search_document_read(struct search_document *document,
@@ -440,16 +473,14 @@ enum document_result search_document_read(struct search_document *document,
 {
     struct key_reading reading = { .document = document, .wall_ms = wall_ms, .error = error };
     if (!begin(&reading, definition, entry)) return DOCUMENT_OTHER_TYPE;
-    enum document_result result = DOCUMENT_READ;
-    if (definition->filter.expression != NULL)
-        result = apply_filter(&reading, &definition->filter, entry);
-    if (result == DOCUMENT_READ)
-        result = read_fields(&reading, definition, entry, definition->field_count);
-    if (result == DOCUMENT_READ && definition->score_field.size > 0)
-        read_score(&reading, definition, entry);
-    if (result == DOCUMENT_READ && definition->language_field.size > 0)
-        read_language(&reading, definition, entry);
-    return result;
+    if (definition->filter.expression != NULL) {
+        enum document_result result = apply_filter(&reading, &definition->filter, entry);
+        if (result != DOCUMENT_READ) return result;
+    }
+    read_fields(&reading, definition, entry, definition->field_count);
+    if (definition->score_field.size > 0) read_score(&reading, definition, entry);
+    if (definition->language_field.size > 0) read_language(&reading, definition, entry);
+    return DOCUMENT_READ;
 }
 
 enum document_result search_document_read_field(struct search_document *document,
@@ -463,7 +494,8 @@ enum document_result search_document_read_field(struct search_document *document
         .document = document, .field_index = field, .wall_ms = wall_ms, .error = &error
     };
     if (!begin(&reading, definition, entry)) return DOCUMENT_OTHER_TYPE;
-    return read_fields(&reading, definition, entry, (size_t)field + 1);
+    read_fields(&reading, definition, entry, (size_t)field + 1);
+    return DOCUMENT_READ;
 }
 
 const char *search_document_read_language(struct search_document *document,
@@ -480,6 +512,7 @@ const char *search_document_read_language(struct search_document *document,
 void search_document_fini(struct search_document *document)
 {
     buffer_fini(&document->room);
+    buffer_fini(&document->misfit_room);
     buffer_fini(&document->texts);
     *document = (struct search_document){ 0 };
 }

@@ -4,11 +4,18 @@
 
 #include "keyspace/entry.h"
 #include "search/definition.h"
+#include "search/numeric.h"
 
 struct search_value {
     uint32_t field;
-    double number;     /* of a NUMERIC field, or of a GEO field (points.h) */
-    struct bytes text; /* TEXT, TAG and GEO: not yet cut or normalized. VECTOR: the elements */
+    struct numeric number; /* of a NUMERIC field, or of a GEO field (points.h) */
+    struct bytes text;     /* TEXT, TAG and GEO: not yet cut or normalized. VECTOR: the elements */
+};
+
+/* A field that has a value which does not fit. The document has none of that field's values. */
+struct search_misfit {
+    uint32_t field;
+    struct search_error reason;
 };
 
 /* All zero is empty. One struct serves many keys in turn, and keeps its memory. */
@@ -17,22 +24,24 @@ struct search_document {
      * next write to the keyspace, or the next use of this struct. */
     struct search_value *values;
     size_t value_count;
+    struct search_misfit *misfits; /* in the order of the fields too */
+    size_t misfit_count;
     time_ms expiry_ms; /* of the key, or EXPIRY_NONE */
     /* The last millisecond in which all these values hold, if one expires by itself; or TIME_NEVER.
      * It is set for a key that stays out too, since the reason for that may expire. */
     time_ms due_ms;
     bool has_score; /* SCORE_FIELD has a number that is not negative */
     float score;
-    const char *language;      /* that LANGUAGE_FIELD names, from words_find_language; or NULL */
-    int64_t work;              /* what reading has cost (limits.h), whatever its result */
-    struct buffer room, texts; /* private */
+    const char *language; /* that LANGUAGE_FIELD names, from words_find_language; or NULL */
+    int64_t work;         /* what reading has cost (limits.h), whatever its result */
+    struct buffer room, misfit_room, texts; /* private */
 };
 
 enum document_result {
     DOCUMENT_READ,
     DOCUMENT_OTHER_TYPE, /* the key is no document of this index */
     DOCUMENT_FILTERED,   /* FILTER is false for the key */
-    DOCUMENT_BAD,        /* a value keeps the key out of the index: `error` says which */
+    DOCUMENT_BAD,        /* FILTER has failed, which keeps the key out: `error` says why */
 };
 
 enum document_result search_document_read(struct search_document *document,

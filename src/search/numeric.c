@@ -4,9 +4,6 @@
 #include <math.h>
 #include <stdio.h>
 
-/* A double holds every integer below this. */
-#define DOUBLE_INTEGERS_END 0x1p53
-
 static bool is_in_exact_range(__int128 integer)
 {
     return integer >= -(__int128)UINT64_MAX && integer <= UINT64_MAX;
@@ -15,7 +12,7 @@ static bool is_in_exact_range(__int128 integer)
 struct numeric numeric_of_integer(__int128 integer)
 {
     double real = integer == (int64_t)integer ? (double)(int64_t)integer : (double)integer;
-    if (fabs(real) < DOUBLE_INTEGERS_END || !is_in_exact_range(integer))
+    if (fabs(real) < NUMERIC_LARGE_MIN || !is_in_exact_range(integer))
         return numeric_of_double(real);
     return (struct numeric){ real, (int32_t)(integer - (__int128)real) };
 }
@@ -28,7 +25,8 @@ bool numeric_to_integer(struct numeric number, __int128 *integer)
     return is_in_exact_range(*integer);
 }
 
-/* Takes the text of a number. False: it has a fraction or an exponent, or needs more than 64 bits. */
+/* Takes the text of a number. False: it has a fraction or an exponent, or needs more than 64 bits.
+ */
 static bool parse_integer(struct bytes text, __int128 *integer)
 {
     size_t at = text.data[0] == '-' || text.data[0] == '+';
@@ -48,7 +46,7 @@ bool numeric_parse(struct bytes text, struct numeric *number)
     double real;
     if (!number_parse_double(text, &real)) return false;
     __int128 integer;
-    bool is_large_integer = fabs(real) >= DOUBLE_INTEGERS_END && parse_integer(text, &integer);
+    bool is_large_integer = fabs(real) >= NUMERIC_LARGE_MIN && parse_integer(text, &integer);
     *number = is_large_integer ? numeric_of_integer(integer) : numeric_of_double(real + 0.0);
     return true;
 }
@@ -64,6 +62,13 @@ struct bytes numeric_print(struct numeric number, int digits, char text[NUMBER_D
     if (integer < 0) text[size++] = '-';
     size += number_print_unsigned((uint64_t)(integer < 0 ? -integer : integer), text + size);
     return bytes_of(text, size);
+}
+
+bool numeric_is_valid(struct numeric number)
+{
+    __int128 integer;
+    return number.remainder == 0 || (numeric_to_integer(number, &integer) &&
+                                     numeric_of_integer(integer).real == number.real);
 }
 
 void numeric_pack(struct numeric number, char bytes[NUMERIC_PACKED_SIZE])
@@ -83,9 +88,6 @@ struct numeric numeric_unpack(const char bytes[NUMERIC_PACKED_SIZE])
     for (size_t i = 0; i < NUMERIC_REAL_SIZE; i++) key = key << 8 | *at++;
     struct numeric number = { numeric_real_of_key(key),
                               numeric_remainder_of_key((uint32_t)at[0] << 8 | at[1]) };
-    __int128 integer;
-    if (number.remainder != 0 &&
-        !(numeric_to_integer(number, &integer) && numeric_of_integer(integer).real == number.real))
-        number.remainder = 0;
+    if (!numeric_is_valid(number)) number.remainder = 0;
     return number;
 }

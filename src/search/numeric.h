@@ -8,13 +8,13 @@
 
 #include "base/number.h"
 
-/* Doubles below 2^64 lie at most 2048 apart. */
-#define NUMERIC_REMAINDER_MAX 1024
+/* A double holds every integer below this. */
+#define NUMERIC_LARGE_MIN 0x1p53
 
 /* All zero is 0. */
 struct numeric {
     double real;
-    int32_t remainder; /* 0 but for an integer beyond 2^53 that no double holds */
+    int32_t remainder; /* up to 1024 either way; 0 but for an integer that no double holds */
 };
 
 static inline struct numeric numeric_of_double(double real)
@@ -52,6 +52,9 @@ static inline struct numeric numeric_just_below(struct numeric bound)
 {
     return (struct numeric){ bound.real, bound.remainder - 1 };
 }
+
+/* False for a bound that lies between two numbers. */
+bool numeric_is_valid(struct numeric number);
 
 /* These keys are in the order of the doubles. Both zeros have the same, and so have all NaNs. */
 static inline uint64_t numeric_key_of_real(double real)

@@ -176,9 +176,14 @@ void part_write_row(const struct search_row *row, size_t body_size, struct buffe
     /* The distance of KNN is a request's first. */
     struct part_row written = { .key = row->key,
                                 .nearness = row->distances != NULL ? row->distances[0] : 0,
-                                .number = row->sort_number,
+                                .number = row->sort_number.real,
                                 .text = row->sort_text,
                                 .body.size = body_size };
+    char packed[NUMERIC_PACKED_SIZE];
+    if (fabs(written.number) >= NUMERIC_LARGE_MIN && fabs(written.number) <= 0x1p64) {
+        numeric_pack(row->sort_number, packed);
+        written.text = bytes_from(bytes_of(packed, sizeof(packed)), NUMERIC_REAL_SIZE);
+    }
     code_row(&(struct part_codec){ .into = into }, &written);
 }
 

@@ -10,7 +10,8 @@
  *     aggregation = record:text item...    (aggregate/collector.h)
  *
  * A number takes 8 bytes, the lowest first, and a text is its size and its bytes. A release that
- * changes the layout uses new kinds. */
+ * changes the layout uses new kinds. A row that goes by a large integer has the nearest double as
+ * its number, and the packed remainder (numeric.h) as its text. */
 #ifndef EIR_SEARCH_PARTS_H
 #define EIR_SEARCH_PARTS_H
 

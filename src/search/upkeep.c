@@ -19,7 +19,7 @@
 #define BLOAT_BYTES_MIN (4 * MIB)
 /* While keys are stale, the graphs get only one in so many turns. Queries wait for those keys. */
 #define GRAPH_TURN_SHARE 8
-/* FT.INFO shows so much of a key that could not be indexed. */
+/* FT.INFO shows so much of a key that could not be indexed in full. */
 #define FAILED_KEY_SIZE_MAX KIB
 
 /* ---- Accounts ---- */
@@ -146,6 +146,8 @@ static void read_key(struct catalog_entry *entry, struct stale_key *stale, time_
     else
         search_index_remove(entry->derived->index, key.bytes);
     if (result == DOCUMENT_BAD) note_failure(entry, key.bytes, &error);
+    if (result == DOCUMENT_READ && document->misfit_count > 0)
+        note_failure(entry, key.bytes, &document->misfits[0].reason);
     *work -= KEY_WORK + (stored == NULL ? 0 : document->work);
 
     time_ms due_ms = result == DOCUMENT_OTHER_TYPE ? TIME_NEVER : document->due_ms;

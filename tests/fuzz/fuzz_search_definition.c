@@ -65,6 +65,11 @@ static void check_reading(const struct search_definition *definition, const stru
     ensure(result != DOCUMENT_OTHER_TYPE);
     ensure(result != DOCUMENT_FILTERED || definition->filter.text.size > 0);
     if (result == DOCUMENT_BAD) check_error(&error);
+    for (size_t i = 0; i < document.misfit_count; i++) {
+        check_error(&document.misfits[i].reason);
+        for (size_t j = 0; j < document.value_count; j++)
+            ensure(document.values[j].field != document.misfits[i].field);
+    }
     search_document_fini(&document);
     keyspace_destroy(keyspace);
 }

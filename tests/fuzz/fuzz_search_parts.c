@@ -81,7 +81,9 @@ static void write_part(const struct query *query, const struct doc *found, size_
     part_write(&part, into);
     for (size_t i = 0; i < part.row_count; i++) {
         const struct doc *doc = &found[i];
-        struct search_row row = { bytes_of(&doc->key, 1), &doc->nearness, doc->number, doc->text };
+        struct search_row row = {
+            bytes_of(&doc->key, 1), &doc->nearness, { doc->number }, doc->text
+        };
         part_write_row(&row, 1, into);
     }
     for (size_t i = 0; i < part.row_count; i++) buffer_append_byte(into, found[i].key);

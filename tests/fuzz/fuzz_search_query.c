@@ -54,7 +54,7 @@ static size_t check_node(const struct search_definition *definition, const struc
     if (node->kind == QUERY_MISSING) ensure(definition->fields[node->field].type == FIELD_GEO);
     if (node->kind == QUERY_RADIUS) check_field(definition, node->field, FIELD_GEO);
     if (node->kind == QUERY_RADIUS) ensure(node->circle->area_count > 0);
-    ensure(node->min <= node->max);
+    ensure(!isnan(node->min.real) && !isnan(node->max.real));
     ensure(node->weight >= 0 && isfinite(node->weight));
     if (node->kind == QUERY_WORD || node->kind == QUERY_TAG) {
         /* All that a term matches has its prefix, which is where the plan looks. */

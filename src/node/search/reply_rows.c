@@ -9,6 +9,7 @@
 #include "search/highlight.h"
 #include "types/hash.h"
 #include "types/json/select.h"
+#include <float.h>
 #include <math.h>
 #include <stdio.h>
 
@@ -311,7 +312,9 @@ static void write_field_sort_key(struct result_page *page, const struct entry *e
     if (result != DOCUMENT_READ || document->value_count == 0) {
         reply_null(call);
     } else if (field->type == FIELD_NUMERIC) {
-        resp_bulk_format(call->writer, "#%.17g", document->values[0].number);
+        char digits[NUMBER_DOUBLE_MAX];
+        struct bytes text = numeric_print(document->values[0].number, DBL_DECIMAL_DIG, digits);
+        resp_bulk_format(call->writer, "#%.*s", (int)text.size, text.data);
     } else {
         buffer_clear(&page->text);
         buffer_append_byte(&page->text, '$');

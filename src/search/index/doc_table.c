@@ -7,10 +7,14 @@
 #include <math.h>
 
 #define NUMBER_SIZE (sizeof(uint16_t) + sizeof(double))
+/* A number is a double, unless it has a remainder. Then it is the integer's magnitude, and its
+ * field has these flags. */
+#define NUMBER_IS_INTEGER  0x8000u
+#define NUMBER_IS_NEGATIVE 0x4000u
 /* The death of a live document is after every snapshot. */
 #define DEATH_NONE UINT64_MAX
 
-static_assert(SEARCH_FIELDS_MAX <= UINT16_MAX, "a number's field takes two bytes");
+static_assert(DOC_SCORE_FIELD < NUMBER_IS_NEGATIVE, "a field and the flags share two bytes");
 static_assert(SLOT_COUNT == 1 << 14, "a document's slot takes 14 bits");
 
 /* ---- One document ---- */
@@ -30,32 +34,56 @@ static inline struct doc_trailer trailer_of(const struct search_doc *doc)
     return (struct doc_trailer){ record_count, at, at + number_count * NUMBER_SIZE };
 }
 
-/* Returns NaN if the number at this place is another field's. */
-static inline double number_at(const uint8_t *at, uint32_t field)
+static struct numeric integer_at(const uint8_t *at, unsigned head, uint32_t field)
 {
-    uint16_t its_field;
-    double number;
-    memcpy(&its_field, at, sizeof(its_field));
-    memcpy(&number, at + sizeof(its_field), sizeof(number));
-    return its_field == field ? number : NAN;
+    if (head % NUMBER_IS_NEGATIVE != field) return numeric_of_double(NAN);
+    uint64_t magnitude;
+    memcpy(&magnitude, at + sizeof(uint16_t), sizeof(magnitude));
+    return numeric_of_integer(head & NUMBER_IS_NEGATIVE ? -(__int128)magnitude : magnitude);
+}
+
+/* Returns NaN if the number at this place is another field's. */
+static inline struct numeric number_at(const uint8_t *at, uint32_t field)
+{
+    uint16_t head;
+    double real;
+    memcpy(&head, at, sizeof(head));
+    if (head & NUMBER_IS_INTEGER) return integer_at(at, head, field);
+    memcpy(&real, at + sizeof(head), sizeof(real));
+    return numeric_of_double(head == field ? real : NAN);
+}
+
+struct doc_numbers doc_numbers_of(const struct search_doc *doc)
+{
+    struct doc_trailer trailer = trailer_of(doc);
+    return (struct doc_numbers){ trailer.numbers, trailer.end };
+}
+
+struct numeric doc_numbers_next(struct doc_numbers *numbers, uint32_t field)
+{
+    while (numbers->at < numbers->end) {
+        struct numeric number = number_at(numbers->at, field);
+        numbers->at += NUMBER_SIZE;
+        if (!isnan(number.real)) return number;
+    }
+    return numeric_of_double(NAN);
 }
 
 double doc_first_number(const struct search_doc *doc, uint32_t field)
 {
-    struct doc_trailer trailer = trailer_of(doc);
-    for (const uint8_t *at = trailer.numbers; at < trailer.end; at += NUMBER_SIZE)
-        if (!isnan(number_at(at, field))) return number_at(at, field);
-    return NAN;
+    struct doc_numbers numbers = doc_numbers_of(doc);
+    return doc_numbers_next(&numbers, field).real;
 }
 
-bool doc_has_number_between(const struct search_doc *doc, uint32_t field, double min, double max,
-                            int64_t *work)
+bool doc_has_number_between(const struct search_doc *doc, uint32_t field, const struct numeric *min,
+                            const struct numeric *max, int64_t *work)
 {
     struct doc_trailer trailer = trailer_of(doc);
     *work -= (trailer.end - trailer.numbers) / 64;
     for (const uint8_t *at = trailer.numbers; at < trailer.end; at += NUMBER_SIZE) {
-        double number = number_at(at, field);
-        if ((number >= min) & (number <= max)) return true;
+        struct numeric number = number_at(at, field);
+        if (!((number.real >= min->real) & (number.real <= max->real))) continue;
+        if (numeric_compare(number, *min) >= 0 && numeric_compare(number, *max) <= 0) return true;
     }
     return false;
 }
@@ -66,16 +94,24 @@ bool doc_has_point_within(const struct search_doc *doc, uint32_t field,
     struct doc_trailer trailer = trailer_of(doc);
     *work -= (trailer.end - trailer.numbers) / 64;
     for (const uint8_t *at = trailer.numbers; at < trailer.end; at += NUMBER_SIZE) {
-        double number = number_at(at, field);
+        double number = number_at(at, field).real;
         if (!isnan(number) && search_circle_contains(circle, number, work)) return true;
     }
     return false;
 }
 
-static char *write_number(char *at, uint16_t field, double number)
+static char *write_number(char *at, uint16_t field, struct numeric number)
 {
-    memcpy(at, &field, sizeof(field));
-    memcpy(at + sizeof(field), &number, sizeof(number));
+    uint16_t head = field;
+    memcpy(at + sizeof(head), &number.real, sizeof(number.real));
+    if (number.remainder != 0) {
+        __int128 integer;
+        if (!numeric_to_integer(number, &integer)) ensure_unreachable();
+        uint64_t magnitude = (uint64_t)(integer < 0 ? -integer : integer);
+        head |= NUMBER_IS_INTEGER | (integer < 0 ? NUMBER_IS_NEGATIVE : 0);
+        memcpy(at + sizeof(head), &magnitude, sizeof(magnitude));
+    }
+    memcpy(at, &head, sizeof(head));
     return at + NUMBER_SIZE;
 }
 
@@ -104,7 +140,8 @@ static struct search_doc *doc_create(const struct doc_facts *facts,
     at += facts->key.size;
     memcpy(at, counts, counts_size);
     at += counts_size;
-    if (values->has_score) at = write_number(at, DOC_SCORE_FIELD, (double)values->score);
+    if (values->has_score)
+        at = write_number(at, DOC_SCORE_FIELD, numeric_of_double((double)values->score));
     for (size_t i = 0; i < values->value_count; i++) {
         uint16_t field = (uint16_t)values->values[i].field;
         if (search_type_has_numbers(fields[field].type))

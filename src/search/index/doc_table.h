@@ -20,7 +20,7 @@
 
 /* The data begin with the key, after a varint of its size. Four more varints follow: its struct
  * doc_size, and the counts of its records and of its numbers. Last come the numbers, each after two
- * bytes that name its field. */
+ * bytes that name its field and its form. */
 struct search_doc {
     uint64_t id : DOC_ID_BITS, slot : 14, is_tombstone : 1;
     union {
@@ -60,10 +60,17 @@ static inline struct doc_size doc_size_of(const struct search_doc *doc)
 /* The value of SCORE_FIELD is kept as a number of this field. */
 #define DOC_SCORE_FIELD SEARCH_FIELDS_MAX
 
-/* The field's first number, or NaN if it has none. */
+/* A walk over a document's numbers, in their order and with their duplicates. */
+struct doc_numbers {
+    const uint8_t *at, *end;
+};
+struct doc_numbers doc_numbers_of(const struct search_doc *doc);
+/* Returns the field's next number, or NaN if it has no more. */
+struct numeric doc_numbers_next(struct doc_numbers *numbers, uint32_t field);
+/* The double nearest to the field's first number, or NaN if it has none. */
 double doc_first_number(const struct search_doc *doc, uint32_t field);
-bool doc_has_number_between(const struct search_doc *doc, uint32_t field, double min, double max,
-                            int64_t *work);
+bool doc_has_number_between(const struct search_doc *doc, uint32_t field, const struct numeric *min,
+                            const struct numeric *max, int64_t *work);
 bool doc_has_point_within(const struct search_doc *doc, uint32_t field,
                           const struct search_circle *circle, int64_t *work);
 

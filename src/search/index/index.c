@@ -200,13 +200,19 @@ static void add_stems(struct search_index *index, const struct search_value *val
 static void add_missing_fields(struct search_index *index, const struct search_document *document,
                                int64_t *work)
 {
-    size_t end = 0;
+    size_t end = 0, misfit = 0;
     for (size_t field = 0; field < index->field_count; field++) {
         size_t start = end;
         while (end < document->value_count && document->values[end].field == field) end++;
+        unsigned flags = index->definition->fields[field].flags;
         char room[MISSING_TERM_SIZE];
-        if (start == end && (index->definition->fields[field].flags & FIELD_INDEXMISSING))
+        if (misfit < document->misfit_count && document->misfits[misfit].field == field) {
+            misfit++;
+            index->has_misfits = index->fields[field].has_misfits = true;
+            add_marked(index, index_misfit_term(field, room), 0, work);
+        } else if (start == end && (flags & FIELD_INDEXMISSING)) {
             add_marked(index, index_missing_term(field, room), 0, work);
+        }
     }
 }
 
@@ -238,8 +244,7 @@ static void add_tags(struct search_index *index, const struct search_value *valu
 
 static void add_number(struct search_index *index, const struct search_value *value, int64_t *work)
 {
-    struct tree_pair pair = { .key = index_number_key(value->number),
-                              .number = index->docs.last_id + 1 };
+    struct tree_pair pair = index_number_pair(value->number, index->docs.last_id + 1);
     index->record_count +=
         pair_tree_insert(&index->fields[value->field].numbers, NULL, pair, &index->record_bytes);
     *work -= 40;
@@ -262,7 +267,8 @@ static void add_records(struct search_index *index, const struct search_document
         if (index_marks_stems(index)) add_stems(index, value, document->language, position, work);
         add_words(index, field, value->text, &position, work);
     }
-    if (index->has_missing_terms) add_missing_fields(index, document, work);
+    if (index->has_missing_terms || document->misfit_count > 0)
+        add_missing_fields(index, document, work);
     buffer_trim(&index->scratch, SCRATCH_MAX);
     index->version++;
 }
@@ -302,10 +308,17 @@ static uint64_t digest_values(const struct search_index *index,
     for (size_t i = 0; i < document->value_count; i++) {
         const struct search_value *value = &document->values[i];
         bool is_number = index->definition->fields[value->field].type == FIELD_NUMERIC;
-        struct bytes bytes = is_number ? bytes_of(&value->number, sizeof(double)) : value->text;
+        struct bytes bytes =
+            is_number ? bytes_of(&value->number.real, sizeof(double)) : value->text;
+        /* With its remainder, but without the padding behind that. */
+        if (value->number.remainder != 0)
+            bytes = bytes_of(&value->number, sizeof(double) + sizeof(value->number.remainder));
         digest = digest_value(index, digest, value->field, bytes);
         *work -= 2 + (int64_t)bytes.size / 32;
     }
+    for (size_t i = 0; i < document->misfit_count; i++)
+        digest = digest_value(index, digest, DOC_SCORE_FIELD + 1 + document->misfits[i].field,
+                              BYTES_EMPTY);
     if (!document->has_score) return digest;
     return digest_value(index, digest, DOC_SCORE_FIELD, bytes_of(&document->score, sizeof(float)));
 }

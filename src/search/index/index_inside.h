@@ -14,7 +14,8 @@ struct field_index {
     /* Whether any value has ever differed from its tags: it was empty, trimmed, split or one of
      * several; or it was put in lower case. If not, the tags can stand for the values. */
     bool has_cut_values, has_lowered_values;
-    struct pair_tree numbers;     /* pairs of index_number_key and a document's id */
+    bool has_misfits;             /* any document has ever had a value here that does not fit */
+    struct pair_tree numbers;     /* of index_number_pair */
     struct vector_store *vectors; /* owned; NULL for another type */
 };
 
@@ -40,7 +41,7 @@ struct search_index {
     unsigned field_bits;        /* of a place */
     struct field_index *fields; /* owned */
     size_t field_count;
-    bool has_vectors, has_missing_terms;
+    bool has_vectors, has_missing_terms, has_misfits;
     size_t graph_field; /* whose graph has had the last turn */
 
     /* A record is an occurrence of a word, a tag or a number. */
@@ -64,21 +65,20 @@ static inline uint64_t index_field_of(const struct search_index *index, uint64_t
     return place & (((uint64_t)1 << index->field_bits) - 1);
 }
 
-/* These keys are in the order of the numbers, and both zeros have the same. */
-static inline uint64_t index_number_key(double number)
+#define INDEX_ID_MAX (((uint64_t)1 << DOC_ID_BITS) - 1)
+static_assert(DOC_ID_BITS + NUMERIC_REMAINDER_BITS <= 64, "a remainder and an id share a word");
+
+/* These pairs are in the order of the numbers, and then of the ids. */
+static inline struct tree_pair index_number_pair(struct numeric number, uint64_t id)
 {
-    uint64_t bits;
-    if (number == 0) number = 0;
-    memcpy(&bits, &number, sizeof(bits));
-    return bits >> 63 ? ~bits : bits | (uint64_t)1 << 63;
+    uint64_t remainder = numeric_key_of_remainder(number.remainder);
+    return (struct tree_pair){ .key = numeric_key_of_real(number.real),
+                               .number = remainder << DOC_ID_BITS | id };
 }
 
-static inline double index_key_number(uint64_t key)
+static inline uint64_t index_id_of_pair(struct tree_pair pair)
 {
-    uint64_t bits = key >> 63 ? key & ~((uint64_t)1 << 63) : ~key;
-    double number;
-    memcpy(&number, &bits, sizeof(number));
-    return number;
+    return pair.number & INDEX_ID_MAX;
 }
 
 /* The dictionary of words also has terms that are no words. Each begins with one of these letters,
@@ -100,6 +100,12 @@ static inline struct bytes index_missing_term(size_t field, char room[MISSING_TE
     room[1] = (char)(field >> 8);
     room[2] = (char)field;
     return bytes_of(room, MISSING_TERM_SIZE);
+}
+
+/* The documents of this term lack the field too, but because its value does not fit. */
+static inline struct bytes index_misfit_term(size_t field, char room[MISSING_TERM_SIZE])
+{
+    return index_missing_term(SEARCH_FIELDS_MAX + field, room);
 }
 
 /* With LANGUAGE_FIELD, a word's stem depends on its document. So `stems` stays empty, and each stem

@@ -113,7 +113,7 @@ static bool sweep_numbers(struct search_index *index, struct pair_tree *numbers,
     for (size_t i = 0; i < run.count; i++) {
         struct tree_pair pair = index->sweep.last_number = run.pairs[i];
         *work -= 1;
-        if (id_trie_find(&index->docs.ids, pair.number) != NULL) continue;
+        if (id_trie_find(&index->docs.ids, index_id_of_pair(pair)) != NULL) continue;
         pair_tree_remove(numbers, NULL, pair, &index->record_bytes);
         count_swept(index, 1);
         *work -= 15;

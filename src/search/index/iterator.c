@@ -209,7 +209,7 @@ bool iterator_should_collect(const struct iterator_context *context,
 static bool collect_range(struct iterator_context *context, struct search_iterator *range)
 {
     const struct pair_tree *numbers = &context->index->fields[range->node->field].numbers;
-    uint64_t last_key = index_number_key(range->node->max);
+    struct tree_pair end = index_number_pair(range->node->max, INDEX_ID_MAX);
     do {
         struct pair_run run = pair_tree_after(numbers, NULL, range->ids.last);
         if (run.count == 0) return true;
@@ -217,8 +217,11 @@ static bool collect_range(struct iterator_context *context, struct search_iterat
         /* The compiler can keep a copy in registers, whatever is written to the list's room. */
         struct id_list list = *range->ids.list;
         size_t i = 0;
-        for (; i < run.count && run.pairs[i].key <= last_key; i++)
-            id_list_add(&list, run.pairs[i].number);
+        for (; i < run.count && run.pairs[i].key < end.key; i++)
+            id_list_add(&list, index_id_of_pair(run.pairs[i]));
+        for (; i < run.count && run.pairs[i].key == end.key && run.pairs[i].number <= end.number;
+             i++)
+            id_list_add(&list, index_id_of_pair(run.pairs[i]));
         range->ids.list->count = list.count;
         if (i < run.count) return true;
         range->ids.last = run.pairs[run.count - 1];
@@ -233,14 +236,15 @@ static bool collect_circle(struct iterator_context *context, struct search_itera
     const struct search_circle *circle = range->node->circle;
     do {
         struct geo_area area = circle->areas[range->ids.area];
-        if (range->ids.last.key == 0) range->ids.last.key = index_number_key(area.min);
+        if (range->ids.last.key == 0) range->ids.last.key = numeric_key_of_real(area.min);
         struct pair_run run = pair_tree_after(numbers, NULL, range->ids.last);
         *context->work -= 15;
         size_t i = 0;
-        for (; i < run.count && index_key_number(run.pairs[i].key) < area.max; i++) {
+        for (; i < run.count && numeric_real_of_key(run.pairs[i].key) < area.max; i++) {
             range->ids.last = run.pairs[i];
-            if (search_circle_contains(circle, index_key_number(run.pairs[i].key), context->work))
-                id_list_add(range->ids.list, run.pairs[i].number);
+            if (search_circle_contains(circle, numeric_real_of_key(run.pairs[i].key),
+                                       context->work))
+                id_list_add(range->ids.list, index_id_of_pair(run.pairs[i]));
         }
         if (i > 0 && i == run.count) continue;
         range->ids.last = (struct tree_pair){ 0 };
@@ -263,7 +267,7 @@ static enum iterator_answer ask_range(struct iterator_context *context,
     if (!range->ids.has_chosen && iterator_should_collect(context, range, demand)) {
         context->list_bytes_left -= id_list_room_size(bounds_of(context, range->estimate));
         range->ids.list = iterator_create_list(context, range->estimate);
-        if (node->kind == QUERY_RANGE) range->ids.last.key = index_number_key(node->min);
+        if (node->kind == QUERY_RANGE) range->ids.last = index_number_pair(node->min, 0);
     }
     range->ids.has_chosen = true;
     if (range->ids.list != NULL) {
@@ -280,7 +284,7 @@ static enum iterator_answer ask_range(struct iterator_context *context,
     bool matches =
         node->kind == QUERY_RADIUS
             ? doc_has_point_within(*doc, node->field, node->circle, context->work)
-            : doc_has_number_between(*doc, node->field, node->min, node->max, context->work);
+            : doc_has_number_between(*doc, node->field, &node->min, &node->max, context->work);
     return matches ? ANSWER_YES : ANSWER_NO;
 }
 
@@ -289,7 +293,7 @@ static enum iterator_answer ask_vector_range(struct iterator_context *context,
                                              uint64_t demand)
 {
     const struct query_vector *vector = &range->node->vector;
-    struct vector_radius radius = { range->node->max, vector->epsilon,
+    struct vector_radius radius = { range->node->radius, vector->epsilon,
                                     MIN(vector->ef_runtime, SEARCH_GRAPH_WIDTH_MAX + 1) };
     /* The plan's estimate is one more than the number of documents. */
     double share = vector->policy == POLICY_SCAN ? 0 : (double)demand / (double)range->estimate;
@@ -300,7 +304,7 @@ static enum iterator_answer ask_vector_range(struct iterator_context *context,
     double distance;
     range->next = id + 1;
     if (!vector_scan_distance(range->vectors, id, &distance, context->work)) return ANSWER_NO;
-    return distance <= range->node->max ? ANSWER_YES : ANSWER_NO;
+    return distance <= range->node->radius ? ANSWER_YES : ANSWER_NO;
 }
 
 enum iterator_answer iterator_ask(struct iterator_context *context,

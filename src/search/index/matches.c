@@ -257,5 +257,5 @@ double matches_distance(struct search_matches *matches, const struct search_doc 
     /* A document that another branch of an OR has found may be outside the radius. */
     const struct query_node *range =
         (const void *)((const char *)vector - offsetof(struct query_node, vector));
-    return distance <= range->max ? distance : NAN;
+    return distance <= range->radius ? distance : NAN;
 }

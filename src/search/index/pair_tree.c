@@ -202,11 +202,11 @@ struct pair_run pair_tree_after(const struct pair_tree *tree, pair_tie_break tie
     return find_run(tree->root, tie_break, last, true);
 }
 
-uint64_t pair_tree_rank(const struct pair_tree *tree, uint64_t key)
+uint64_t pair_tree_rank(const struct pair_tree *tree, struct tree_pair pair)
 {
     uint64_t rank = 0;
     for (const struct pair_node *node = tree->root; node != NULL;) {
-        uint32_t before = count_before(node, NULL, (struct tree_pair){ .key = key }, false);
+        uint32_t before = count_before(node, NULL, pair, false);
         if (node->height == 0 || before == 0) return rank + before;
         for (uint32_t i = 0; i + 1 < before; i++) rank += branch_at(node, i)->pair_count;
         node = branch_at(node, before - 1)->child;

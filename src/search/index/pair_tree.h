@@ -47,7 +47,7 @@ struct pair_run pair_tree_from(const struct pair_tree *tree, pair_tie_break tie_
                                struct tree_pair first);
 struct pair_run pair_tree_after(const struct pair_tree *tree, pair_tie_break tie_break,
                                 struct tree_pair last);
-/* Returns how many pairs have a lower key. */
-uint64_t pair_tree_rank(const struct pair_tree *tree, uint64_t key);
+/* Returns how many pairs come before this one, in a tree without a tie break. */
+uint64_t pair_tree_rank(const struct pair_tree *tree, struct tree_pair pair);
 
 #endif

@@ -220,15 +220,80 @@ static void end_proximity(struct search_plan *plan, struct search_iterator *all)
     if (--plan->open_proximity_count == 0) plan->words.group.count = 0;
 }
 
+/* ---- Values that do not fit ----
+ *
+ * A clause on such a value is neither true nor false, as a comparison with NULL is in SQL. A
+ * negation matches only where its operand is false. So below an odd number of negations a clause
+ * counts as true for these documents, and elsewhere as false. */
+
+static void add_misfits_of_field(struct search_plan *plan, struct search_iterator *any,
+                                 size_t field)
+{
+    const struct search_index *index = plan->context.index;
+    if (!index->fields[field].has_misfits) return;
+    char room[MISSING_TERM_SIZE];
+    struct bytes text = index_misfit_term(field, room);
+    const struct search_term *term =
+        dictionary_find(&index->words, dictionary_hash(&index->words, text), text);
+    *plan->context.work -= 15;
+    if (term == NULL) return;
+    plan->expansion_count++;
+    add_term(plan, any, term, NULL);
+}
+
+static void add_misfits_of_words(struct search_plan *plan, struct search_iterator *any,
+                                 const struct text_fields *wanted)
+{
+    const struct search_index *index = plan->context.index;
+    *plan->context.work -= (int64_t)index->field_count / 4;
+    for (size_t i = 0; i < index->field_count; i++) {
+        const struct search_field *field = &index->definition->fields[i];
+        if (field->type != FIELD_TEXT || (field->flags & FIELD_NOINDEX)) continue;
+        if (wanted->bits[field->text_index / 64] >> field->text_index % 64 & 1)
+            add_misfits_of_field(plan, any, i);
+    }
+}
+
+/* Returns what matches `operand`, which `group` has planned for its next node, and the documents in
+ * which a field of that node does not fit. */
+static struct search_iterator *admit_misfits(struct search_plan *plan,
+                                             const struct search_iterator *group,
+                                             struct search_iterator *operand)
+{
+    const struct query_node *node = group->group.next_node;
+    /* It takes the group's node, since the OR of a word is expected to have only terms. */
+    struct search_iterator *any = create(plan, ITERATOR_OR, group->node);
+    switch (node->kind) {
+    case QUERY_WORD:
+    case QUERY_PHRASE: add_misfits_of_words(plan, any, &node->text_fields); break;
+    case QUERY_TAG:
+    case QUERY_RANGE:
+    case QUERY_RADIUS:
+    case QUERY_MISSING: add_misfits_of_field(plan, any, node->field); break;
+    case QUERY_VECTOR_RANGE: add_misfits_of_field(plan, any, node->vector.field); break;
+    case QUERY_ALL:
+    case QUERY_NONE:
+    case QUERY_AND:
+    case QUERY_OR:
+    case QUERY_NOT:
+    case QUERY_OPTIONAL: break;
+    }
+    if (any->group.count == 0) return operand;
+    add_child(plan, any, operand);
+    any->is_planned = true;
+    return any;
+}
+
 /* ---- The tree ---- */
 
-static uint64_t count_between(struct search_plan *plan, uint32_t field, double min, double max)
+static uint64_t count_between(struct search_plan *plan, uint32_t field, struct numeric min,
+                              struct numeric max)
 {
-    if (!(min <= max)) return 0;
+    if (numeric_compare(min, max) > 0) return 0;
     const struct pair_tree *numbers = &plan->context.index->fields[field].numbers;
     *plan->context.work -= 60;
-    return pair_tree_rank(numbers, index_number_key(max) + 1) -
-           pair_tree_rank(numbers, index_number_key(min));
+    return pair_tree_rank(numbers, index_number_pair(numeric_just_above(max), 0)) -
+           pair_tree_rank(numbers, index_number_pair(min, 0));
 }
 
 static uint64_t count_range(struct search_plan *plan, const struct query_node *node)
@@ -237,7 +302,8 @@ static uint64_t count_range(struct search_plan *plan, const struct query_node *n
     uint64_t count = 0;
     for (size_t i = 0; i < node->circle->area_count; i++) {
         struct geo_area area = node->circle->areas[i];
-        count += count_between(plan, node->field, area.min, area.max - 1);
+        count += count_between(plan, node->field, numeric_of_double(area.min),
+                               numeric_of_double(area.max - 1));
     }
     return count;
 }
@@ -280,20 +346,26 @@ static struct search_iterator *begin_node(struct search_plan *plan, const struct
     return iterator;
 }
 
-static enum plan_state complete(struct search_plan *plan, struct search_iterator **iterator);
+static enum plan_state complete(struct search_plan *plan, struct search_iterator **iterator,
+                                bool is_negated);
 
-static enum plan_state add_operands(struct search_plan *plan, struct search_iterator *group)
+static enum plan_state add_operands(struct search_plan *plan, struct search_iterator *group,
+                                    bool is_negated)
 {
+    is_negated ^= group->kind == ITERATOR_NOT;
     for (const struct query_node *node; (node = group->group.next_node) != NULL;) {
         if (group->group.open_child == NULL) {
             group->group.first_word = plan->words.group.count;
             group->group.open_child = begin_node(plan, node);
         }
-        enum plan_state state = complete(plan, &group->group.open_child);
+        enum plan_state state = complete(plan, &group->group.open_child, is_negated);
         if (state == PLAN_DONE && group->group.proximity != NULL)
             state = add_proximity_operand(plan, group);
         if (state != PLAN_DONE) return state;
         if (group->kind == ITERATOR_NOT) plan->words.group.count = group->group.first_word;
+        if (is_negated && plan->context.index->has_misfits)
+            group->group.open_child = admit_misfits(plan, group, group->group.open_child);
+        if (plan->expansion_count > SEARCH_EXPANSIONS_MAX) return PLAN_TOO_MANY_EXPANSIONS;
         add_child(plan, group, group->group.open_child);
         group->group.open_child = NULL;
         group->group.next_node = node->next;
@@ -304,14 +376,15 @@ static enum plan_state add_operands(struct search_plan *plan, struct search_iter
 }
 
 /* Gives a group its children. One with a single child is replaced by that. */
-static enum plan_state complete(struct search_plan *plan, struct search_iterator **iterator)
+static enum plan_state complete(struct search_plan *plan, struct search_iterator **iterator,
+                                bool is_negated)
 {
     struct search_iterator *group = *iterator;
     if (group->is_planned) return PLAN_DONE;
     enum query_kind kind = group->node->kind;
     enum plan_state state = group->node->first_child == NULL ? add_terms(plan, group)
-                            : kind == QUERY_PHRASE           ? add_phrase_words(plan, group)
-                                                             : add_operands(plan, group);
+                            : kind == QUERY_PHRASE ? add_phrase_words(plan, group)
+                                                   : add_operands(plan, group, is_negated);
     if (state != PLAN_DONE) return state;
 
     if (kind == QUERY_NOT) {
@@ -331,7 +404,7 @@ enum plan_state plan_clause(struct search_plan *plan, const struct query_node *n
                             struct search_iterator **iterator)
 {
     if (*iterator == NULL) *iterator = begin_node(plan, node);
-    return complete(plan, iterator);
+    return complete(plan, iterator, false);
 }
 
 /* True when `plan->keys` has the documents of INKEYS. */

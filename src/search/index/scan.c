@@ -142,10 +142,14 @@ static struct ranked_row rank(struct search_scan *scan, struct search_matches *m
     } else if (request->order == ORDER_BY_DISTANCE) {
         row.number = matches_distance(matches, match.doc, request->order_index, work);
     } else if (request->order == ORDER_BY_FIELD) {
-        if (scan->index->definition->fields[request->order_index].type == FIELD_NUMERIC)
-            row.number = doc_first_number(match.doc, request->order_index);
-        else if ((row.text = read_sort_text(scan, doc_key(match.doc), work)) == NULL)
+        if (scan->index->definition->fields[request->order_index].type == FIELD_NUMERIC) {
+            struct doc_numbers numbers = doc_numbers_of(match.doc);
+            struct numeric first = doc_numbers_next(&numbers, request->order_index);
+            row.number = first.real;
+            row.remainder = first.remainder;
+        } else if ((row.text = read_sort_text(scan, doc_key(match.doc), work)) == NULL) {
             row.number = NAN;
+        }
     }
     return row;
 }
@@ -448,5 +452,7 @@ struct search_row search_scan_row_at(const struct search_scan *scan, size_t inde
     const struct ranked_row *row = &scan->page.rows[index];
     struct bytes text =
         row->text != NULL ? bytes_of(row->text->data, row->text->size) : BYTES_EMPTY;
-    return (struct search_row){ doc_key(row->doc), row->distances, row->number, text, row->score };
+    return (struct search_row){
+        doc_key(row->doc), row->distances, { row->number, row->remainder }, text, row->score
+    };
 }

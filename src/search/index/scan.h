@@ -41,7 +41,7 @@ struct search_row {
     /* One for each of the request's `distances`; NaN if the row lacks it. */
     const double *distances;
     /* Rows are ordered by this number, which is NaN if the row lacks it, and then by this text. */
-    double sort_number;
+    struct numeric sort_number;
     struct bytes sort_text;
     double score; /* with `has_scores`; that of the document which the scan has found */
 };

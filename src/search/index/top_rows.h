@@ -14,6 +14,7 @@ struct sort_text {
 struct ranked_row {
     const struct search_doc *doc; /* borrowed */
     double number;                /* NaN: the row lacks its value, and comes last */
+    int32_t remainder;            /* of `number`, as in struct numeric */
     struct sort_text *text;       /* owned, or NULL */
     double score;                 /* if the request wants it */
     union {

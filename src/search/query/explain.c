@@ -4,7 +4,7 @@
 
 #include "base/number.h"
 #include "search/query/parser.h"
-#include <math.h>
+#include <float.h>
 
 struct explainer {
     const struct search_definition *definition;
@@ -92,24 +92,32 @@ static void add_word(struct explainer *explainer, const struct query_node *node)
     add(explainer, ")");
 }
 
-/* The parser has replaced an excluded bound by its neighbour. Both forms mean the same, and the
- * shorter one is most likely the client's. */
-static void add_bound(struct explainer *explainer, double bound, double outwards)
+/* `excluded` is what the client wrote, if that was an exclusive bound. */
+static void add_bound(struct explainer *explainer, struct numeric bound, struct numeric excluded)
 {
     char text[NUMBER_DOUBLE_MAX];
-    double excluded = nextafter(bound, outwards) + 0.0; /* never -0 */
-    bool is_excluded = number_print_double(excluded, text) < number_print_double(bound, text);
-    if (is_excluded) add(explainer, "(");
-    add_number(explainer, is_excluded ? excluded : bound);
+    if (!numeric_is_valid(bound)) {
+        add(explainer, "(");
+        bound = excluded;
+    }
+    __int128 integer;
+    if (numeric_to_integer(bound, &integer))
+        buffer_append(explainer->text, numeric_print(bound, DBL_DECIMAL_DIG, text));
+    else
+        add_number(explainer, bound.real);
 }
 
 static void add_range(struct explainer *explainer, const struct query_node *node)
 {
+    if (numeric_compare(node->min, node->max) > 0) {
+        add(explainer, "<empty>");
+        return;
+    }
     add_field(explainer, node->field);
     add(explainer, ":[");
-    add_bound(explainer, node->min, -INFINITY);
+    add_bound(explainer, node->min, numeric_just_below(node->min));
     add(explainer, " ");
-    add_bound(explainer, node->max, INFINITY);
+    add_bound(explainer, node->max, numeric_just_above(node->max));
     add(explainer, "]");
 }
 
@@ -161,7 +169,7 @@ static void add_head(struct explainer *explainer, const struct query_node *node)
     case QUERY_VECTOR_RANGE:
         add_field(explainer, node->vector.field);
         add(explainer, ":[VECTOR_RANGE ");
-        add_number(explainer, node->max);
+        add_number(explainer, node->radius);
         add(explainer, "]");
         add_distance_name(explainer, &node->vector);
         break;

@@ -119,7 +119,7 @@ struct query_node *query_parse_comparison(struct query_parser *parser,
                                           const struct search_field *field);
 
 struct query_bound {
-    double value;
+    struct numeric value;
     bool is_excluded;
 };
 /* Reads a number that may begin with `(`. */

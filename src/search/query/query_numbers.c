@@ -1,5 +1,4 @@
 /* The clauses of a query on NUMERIC and GEO fields: ranges, comparisons and circles. */
-#include "base/number.h"
 #include "search/query/parser.h"
 #include <math.h>
 
@@ -8,22 +7,19 @@
 bool query_bound_parse(struct bytes text, struct query_bound *bound)
 {
     bound->is_excluded = text.size > 0 && text.data[0] == '(';
-    return number_parse_double(bound->is_excluded ? bytes_from(text, 1) : text, &bound->value);
+    return numeric_parse(bound->is_excluded ? bytes_from(text, 1) : text, &bound->value);
 }
 
 struct query_node *query_range(struct query_parser *parser, const struct search_field *field,
                                struct query_bound min, struct query_bound max)
 {
-    double low = min.is_excluded ? nextafter(min.value, INFINITY) : min.value;
-    double high = max.is_excluded ? nextafter(max.value, -INFINITY) : max.value;
-    bool is_empty = low > high || (min.value == max.value && (min.is_excluded || max.is_excluded));
-    if (field == NULL || is_empty) return parser_node(parser, QUERY_NONE);
+    if (field == NULL) return parser_node(parser, QUERY_NONE);
 
     struct query_node *node = parser_node(parser, QUERY_RANGE);
     if (node == NULL) return NULL;
     node->field = (uint32_t)(field - parser->definition->fields);
-    node->min = low;
-    node->max = high;
+    node->min = min.is_excluded ? numeric_just_above(min.value) : min.value;
+    node->max = max.is_excluded ? numeric_just_below(max.value) : max.value;
     return node;
 }
 
@@ -46,7 +42,8 @@ static bool read_number(struct query_parser *parser, struct query_bound *bound)
         parser_fail(parser, offset, "Bad range: `%s` is no number,", search_shown(text).text);
         return false;
     }
-    if (is_negated) bound->value = -bound->value;
+    if (is_negated)
+        bound->value = (struct numeric){ 0.0 - bound->value.real, -bound->value.remainder };
     return true;
 }
 
@@ -81,8 +78,8 @@ struct query_node *query_parse_comparison(struct query_parser *parser,
     struct query_bound bound;
     if (!read_number(parser, &bound)) return NULL;
     bound.is_excluded = !has_equals;
-    struct query_bound min = first == '<' ? (struct query_bound){ .value = -INFINITY } : bound;
-    struct query_bound max = first == '>' ? (struct query_bound){ .value = INFINITY } : bound;
+    struct query_bound min = first == '<' ? (struct query_bound){ .value.real = -INFINITY } : bound;
+    struct query_bound max = first == '>' ? (struct query_bound){ .value.real = INFINITY } : bound;
     struct query_node *range = query_range(parser, field, min, max);
     return first == '!' ? parser_wrap(parser, QUERY_NOT, range) : range;
 }
@@ -126,8 +123,8 @@ struct query_node *query_parse_circle(struct query_parser *parser, const struct 
     if (!parser_expect(parser, "]")) return NULL;
 
     struct search_circle circle;
-    struct geo_point center = { longitude.value, latitude.value };
-    const char *fault = search_circle_init(&circle, center, radius.value, unit);
+    struct geo_point center = { longitude.value.real, latitude.value.real };
+    const char *fault = search_circle_init(&circle, center, radius.value.real, unit);
     if (fault != NULL) return parser_fail(parser, offset, "%s", fault);
     return query_circle(parser, field, &circle);
 }

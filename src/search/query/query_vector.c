@@ -220,7 +220,7 @@ struct query_node *query_parse_vector_range(struct query_parser *parser,
     double radius = amount_of(parser, value);
     struct query_node *node = parser_node(parser, QUERY_VECTOR_RANGE);
     if (node == NULL || !read_vector(parser, field, &node->vector)) return NULL;
-    node->max = radius;
+    node->radius = radius;
     return parser_expect(parser, "]") ? node : NULL;
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/arena.h"
 #include "search/definition.h"
+#include "search/numeric.h"
 #include "search/points.h"
 
 enum query_kind {
@@ -73,10 +74,11 @@ struct query_node {
     uint8_t edit_count; /* MATCH_FUZZY */
     /* QUERY_WORD: it also matches this among the stems, and among the words. Empty: no stems. */
     struct bytes stem;
-    struct text_fields text_fields; /* QUERY_WORD and QUERY_PHRASE */
-    uint32_t field;                 /* QUERY_TAG, QUERY_RANGE, QUERY_MISSING and QUERY_RADIUS */
-    double min, max;            /* QUERY_RANGE, both included; `max` is a VECTOR_RANGE's radius */
-    struct query_vector vector; /* QUERY_VECTOR_RANGE */
+    struct text_fields text_fields;     /* QUERY_WORD and QUERY_PHRASE */
+    uint32_t field;                     /* QUERY_TAG, QUERY_RANGE, QUERY_MISSING and QUERY_RADIUS */
+    struct numeric min, max;            /* QUERY_RANGE, both included; `min` may be the greater */
+    double radius;                      /* QUERY_VECTOR_RANGE */
+    struct query_vector vector;         /* QUERY_VECTOR_RANGE */
     const struct search_circle *circle; /* QUERY_RADIUS */
 };
 

@@ -71,8 +71,9 @@ static void show(const struct search_value *value)
 {
     const struct search_field *field = &definition->fields[value->field];
     buffer_printf(&shown, "%u:", value->field);
+    char digits[NUMBER_DOUBLE_MAX];
     if (field->type == FIELD_NUMERIC)
-        buffer_printf(&shown, "%g", value->number);
+        buffer_append(&shown, numeric_print(value->number, 6, digits));
     else if (field->type != FIELD_VECTOR)
         buffer_append(&shown, value->text);
     for (size_t i = value->text.size; field->type == FIELD_VECTOR && i-- > 0;)
@@ -80,7 +81,7 @@ static void show(const struct search_value *value)
     buffer_append_byte(&shown, ';');
 }
 
-/* Returns the values as text, or the reason why there are none. */
+/* Returns the values as text, and then why fields or the key are left out. */
 static const char *read_at(const struct entry *entry, time_ms wall_ms)
 {
     struct search_error error;
@@ -91,6 +92,8 @@ static const char *read_at(const struct entry *entry, time_ms wall_ms)
     if (result == DOCUMENT_FILTERED) return "filtered";
     if (result == DOCUMENT_BAD) buffer_append_text(&shown, error.text);
     for (size_t i = 0; i < document.value_count; i++) show(&document.values[i]);
+    for (size_t i = 0; i < document.misfit_count; i++)
+        buffer_append_text(&shown, document.misfits[i].reason.text);
     buffer_append_byte(&shown, '\0');
     return shown.data;
 }
@@ -108,7 +111,7 @@ static const struct {
     { "f TAG", TEXT(""), "0:;" },
     { "f AS a TEXT g TAG f AS b TAG f AS c NUMERIC", TEXT("12"), "0:12;2:12;3:12;" },
     { "f GEO", TEXT("2.5, 48"), "0:2.5, 48;" },
-    { "f AS a TAG f GEO", TEXT("2"), NOT_POINT },
+    { "f AS a TAG f GEO", TEXT("2"), "0:2;" NOT_POINT },
     { "f GEO", TEXT("2,86"), NOT_POINT },
     { "f NUMERIC", TEXT("+.5e1"), "0:5;" },
     { "f NUMERIC", TEXT("-0"), "0:0;" },
@@ -117,7 +120,10 @@ static const struct {
     { "f NUMERIC", TEXT(" 5"), NOT_NUMBER },
     { "f NUMERIC", TEXT("nan"), NOT_NUMBER },
     { "f NUMERIC", TEXT("1e400"), NOT_NUMBER },
-    { "f AS a TAG f NUMERIC", TEXT("5\0"), NOT_NUMBER },
+    { "f NUMERIC", TEXT("5\0"), NOT_NUMBER },
+    { "f AS a TAG f NUMERIC f AS b TEXT", TEXT("x"), "0:x;2:x;" NOT_NUMBER },
+    { "f NUMERIC", TEXT("18446744073709551615"), "0:18446744073709551615;" },
+    { "f NUMERIC", TEXT("-9223372036854775807"), "0:-9223372036854775807;" },
     { "f " VECTOR, TEXT("\0\0\x80?\0\0\0\0"), "0:000000003f800000;" },
     { "f " VECTOR, TEXT("12345678"), "0:3837363534333231;" }, /* which the hash keeps as a number */
     { "f " VECTOR, TEXT("[1,2]"), "Field 'f' has 5 bytes, but its vectors have 8" },
@@ -142,7 +148,7 @@ TEST(a_document_is_due_when_an_indexed_field_expires_even_a_bad_one)
     set(&hash, "f", BYTES("x"), 200);
     set(&hash, "a", BYTES("x"), 300);
     const struct entry *entry = store(VALUE_HASH, hash);
-    ck_assert_str_eq(read_at(entry, 200), NOT_NUMBER);
+    ck_assert_str_eq(read_at(entry, 200), "0:x;" NOT_NUMBER);
     ck_assert_int_eq(document.due_ms, 200);
     ck_assert_str_eq(read_at(entry, 201), "0:x;");
     ck_assert_int_eq(document.due_ms, 300);
@@ -166,6 +172,10 @@ static const struct {
     { "$ AS f TAG", "[\"a\",true]", "Field 'f' has a boolean among several tags" },
     { "$ AS f GEO", "[\"1,2\",null,\"3 4\"]", "0:1,2;0:3 4;" },
     { "$ AS f GEO", "[\"1,2\",\"\"]", NOT_POINT },
+    { "$[0] AS a TAG $ AS f GEO $[1] AS b GEO", "[\"\\n\",\"1\\u002c2\"]",
+      "0:\n;2:1,2;" NOT_POINT },
+    { "$ AS f NUMERIC", "[18446744073709551615,-9007199254740993]",
+      "0:18446744073709551615;0:-9007199254740993;" },
     { "$ AS f GEO", "[1,2]", MISFIT("a number", "GEO") },
     { "$ AS f TEXT", "true", MISFIT("a boolean", "TEXT") },
     { "$ AS f TEXT", "{}", MISFIT("an object", "TEXT") },
@@ -246,7 +256,9 @@ TEST(one_field_is_read_without_the_others)
     ck_assert_int_eq(search_document_read_field(&document, definition, entry, 1, 0), DOCUMENT_READ);
     ck_assert_uint_eq(document.value_count, 1);
     ck_assert(bytes_equal(document.values[0].text, BYTES("y")));
-    ck_assert_int_eq(search_document_read_field(&document, definition, entry, 2, 0), DOCUMENT_BAD);
+    ck_assert_int_eq(search_document_read_field(&document, definition, entry, 2, 0), DOCUMENT_READ);
+    ck_assert_uint_eq(document.value_count, 0);
+    ck_assert_uint_eq(document.misfit_count, 1);
 }
 
 static const struct entry *store_repeated(const char *start, const char *middle, size_t count,

@@ -53,7 +53,8 @@ static struct bytes key_of(unsigned number)
 
 static void put_values(unsigned key, struct search_value *values, size_t count)
 {
-    struct search_document document = { values, count, expiry_ms, TIME_NEVER };
+    struct search_document document = { values, count, .expiry_ms = expiry_ms,
+                                        .due_ms = TIME_NEVER };
     search_index_put(the_index, key_of(key), key % 8, &document, &(int64_t){ 0 });
 }
 
@@ -63,9 +64,9 @@ static void put(unsigned key, unsigned version)
     char words[32], tags[32];
     snprintf(words, sizeof(words), "common w%uxing", version);
     snprintf(tags, sizeof(tags), "all,t%u", version);
-    struct search_value values[] = { { TEXT_FIELD, 0, bytes_text(words) },
-                                     { TAG_FIELD, 0, bytes_text(tags) },
-                                     { NUMBER_FIELD, version } };
+    struct search_value values[] = { { TEXT_FIELD, { 0 }, bytes_text(words) },
+                                     { TAG_FIELD, { 0 }, bytes_text(tags) },
+                                     { NUMBER_FIELD, { version } } };
     put_values(key, values, COUNT_OF(values));
 }
 
@@ -136,22 +137,22 @@ TEST(a_document_keeps_its_id_unless_an_indexed_value_changes)
 
 TEST(a_value_that_moves_to_another_field_is_a_change)
 {
-    put_values(1, &(struct search_value){ TEXT_FIELD, 0, BYTES("x") }, 1);
-    put_values(1, &(struct search_value){ TAG_FIELD, 0, BYTES("x") }, 1);
+    put_values(1, &(struct search_value){ TEXT_FIELD, { 0 }, BYTES("x") }, 1);
+    put_values(1, &(struct search_value){ TAG_FIELD, { 0 }, BYTES("x") }, 1);
     ck_assert_int_eq(count("@g:{x} -x"), 1);
 }
 
 TEST(one_of_several_values_matches_and_no_phrase_spans_two)
 {
     struct search_value values[] = {
-        { TEXT_FIELD, 0, BYTES("red fox") },
-        { TEXT_FIELD, 0, BYTES("") },
-        { TEXT_FIELD, 0, BYTES("old dog") },
-        { TAG_FIELD, 0, BYTES("x") },
-        { TAG_FIELD, 0, BYTES("x,") },
-        { NUMBER_FIELD, 1 },
-        { NUMBER_FIELD, 9 },
-        { NUMBER_FIELD, 9 },
+        { TEXT_FIELD, { 0 }, BYTES("red fox") },
+        { TEXT_FIELD, { 0 }, BYTES("") },
+        { TEXT_FIELD, { 0 }, BYTES("old dog") },
+        { TAG_FIELD, { 0 }, BYTES("x") },
+        { TAG_FIELD, { 0 }, BYTES("x,") },
+        { NUMBER_FIELD, { 1 } },
+        { NUMBER_FIELD, { 9 } },
+        { NUMBER_FIELD, { 9 } },
     };
     put_values(1, values, COUNT_OF(values));
     put(2, 20);
@@ -251,7 +252,7 @@ TEST(wide_and_long_queries_go_in_short_steps)
     fill(10000);
     for (int i = 0; i < 20000; i++) buffer_append_text(&text, "la lo ");
     buffer_append_text(&text, "lo end");
-    put_values(10000, &(struct search_value){ TEXT_FIELD, 0, buffer_bytes(&text) }, 1);
+    put_values(10000, &(struct search_value){ TEXT_FIELD, { 0 }, buffer_bytes(&text) }, 1);
     ck_assert_int_eq(count("*xing"), 10000);
     ck_assert_int_eq(count("-@g:{t1*}"), 10001 - 1111);
     ck_assert_int_eq(count("@n:[1 4000]"), 4000);
@@ -263,7 +264,7 @@ TEST(wide_and_long_queries_go_in_short_steps)
 TEST(too_many_expansions_are_an_error_and_count_over_the_whole_query)
 {
     for (int i = 0; i < SEARCH_EXPANSIONS_MAX / 2; i++) buffer_printf(&text, "xy%d,", i);
-    put_values(1, &(struct search_value){ TAG_FIELD, 0, buffer_bytes(&text) }, 1);
+    put_values(1, &(struct search_value){ TAG_FIELD, { 0 }, buffer_bytes(&text) }, 1);
     ck_assert_int_eq(count("@g:{xy*} @g:{*xy*}"), 1);
     ck_assert_int_eq(count("@g:{xy*} @g:{*xy*} @g:{*49999}"), -1);
     ck_assert_ptr_nonnull(strstr(error.text, "more than 100000"));

@@ -17,7 +17,8 @@ static void check_all(const struct pair_tree *tree)
     struct pair_run run = pair_tree_first(tree);
     uint64_t rank = 0;
     for (size_t i = 0; i < PAIR_COUNT; i++) {
-        if (i % (10 * TIES) == 0 && pair_tree_rank(tree, i / TIES) != rank)
+        if (i % (10 * TIES) == 0 &&
+            pair_tree_rank(tree, (struct tree_pair){ .key = i / TIES }) != rank)
             ck_abort_msg("the rank of %zu is wrong", i);
         if (!has[i]) continue;
         if (run.count == 0 || run.pairs[0].key * TIES + run.pairs[0].number != i)

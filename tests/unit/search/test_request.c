@@ -57,6 +57,16 @@ static void expect_error(struct bytes query, struct bytes options, const char *r
 }
 
 /* A word is shown with its stem after a slash, and with its field unless it is sought in both. */
+/* An exclusive bound shows as its remainder. */
+static void show_range(const struct query_node *node)
+{
+    buffer_printf(&text, "[%.17g", node->min.real);
+    if (node->min.remainder != 0) buffer_printf(&text, "%+d", node->min.remainder);
+    buffer_printf(&text, " %.17g", node->max.real);
+    if (node->max.remainder != 0) buffer_printf(&text, "%+d", node->max.remainder);
+    buffer_append_byte(&text, ']');
+}
+
 static void show_term(const struct query_node *node)
 {
     static const char *const fields[] = { "?", "t:", "u:", "" };
@@ -79,9 +89,9 @@ static void show(const struct query_node *node)
     if (node->kind == QUERY_WORD || node->kind == QUERY_TAG)
         show_term(node);
     else if (node->kind == QUERY_RANGE)
-        buffer_printf(&text, "[%.17g %.17g]", node->min, node->max);
+        show_range(node);
     else if (node->kind == QUERY_VECTOR_RANGE)
-        buffer_printf(&text, "within %g", node->max);
+        buffer_printf(&text, "within %g", node->radius);
     else if (node->kind == QUERY_RADIUS)
         buffer_printf(&text, "%g m from %g %g", node->circle->shape.radius_m,
                       node->circle->shape.center.longitude, node->circle->shape.center.latitude);
@@ -151,10 +161,10 @@ static const char *const trees[][3] = {
     { "$p", "VERBATIM PARAMS 4 p $q q x", "$q" },
 
     { "@n:[-inf +INF] @n:[.5,1e2] @a\\.b:[3]", D2, "and([-inf inf],[0.5 100],[3 3])" },
-    { "@n:[(1 (2]", D2, "[1.0000000000000002 1.9999999999999998]" },
-    { "@n:[2 1] @n:[(1 1] @n>inf", D2, "and(none,none,none)" },
-    { "@n==1 @n != 2 @n<=-3 @n>1", D2, "and([1 1],not([2 2]),[-inf -3],[1.0000000000000002 inf])" },
-    { "@n:[-$a $b]", "PARAMS 4 a 5 b (2", "[-5 1.9999999999999998]" },
+    { "@n:[(1 (2]", D2, "[1+1 2-1]" },
+    { "@n:[2 1] @n:[(1 1] @n>inf", D2, "and([2 1],[1+1 1],[inf+1 inf])" },
+    { "@n==1 @n != 2 @n<=-3 @n>1", D2, "and([1 1],not([2 2]),[-inf -3],[1+1 inf])" },
+    { "@n:[-$a $b]", "PARAMS 4 a 5 b (2", "[-5 2-1]" },
     { "*", "FILTER n 1 2 FILTER n 0 inf", "and([1 2],[0 inf],all)" },
     { "@missing:{x} | @g:x | @t:[1 2]", "", "or(none,none,none)" },
 

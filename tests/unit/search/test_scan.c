@@ -302,11 +302,13 @@ static struct query_node *random_node(struct model_scan *scan, int depth)
         choose_term(node);
     } else if (node->kind == QUERY_RANGE) {
         node->field = N_FIELD + (uint32_t)below(2);
-        node->min = below(3) == 0 ? -INFINITY : random_number();
-        node->max = below(3) == 0 ? node->min + below(3) : below(2) ? INFINITY : random_number();
+        node->min.real = below(3) == 0 ? -INFINITY : random_number();
+        node->max.real = below(3) == 0 ? node->min.real + below(3)
+                         : below(2)    ? INFINITY
+                                       : random_number();
     } else if (node->kind == QUERY_VECTOR_RANGE) {
         node->vector = scan->request.knn;
-        node->max = below(40);
+        node->radius = below(40);
     } else if (node->kind == QUERY_MISSING) {
         node->field = TAG_FIELD + (uint32_t)below(2);
     } else if (node->kind == QUERY_RADIUS) {
@@ -467,10 +469,10 @@ static bool node_matches(const struct model_scan *scan, const struct query_node 
         return node->field == TAG_FIELD ? doc->tag_count == 0 : isnan(doc->numbers[0]);
     case QUERY_RADIUS: return doc->has_point && is_within(node->circle, doc->point);
     case QUERY_NONE: return false;
-    case QUERY_VECTOR_RANGE: return distance_of(scan, doc) <= node->max;
+    case QUERY_VECTOR_RANGE: return distance_of(scan, doc) <= node->radius;
     case QUERY_RANGE:
-        return doc->numbers[node->field - N_FIELD] >= node->min &&
-               doc->numbers[node->field - N_FIELD] <= node->max;
+        return doc->numbers[node->field - N_FIELD] >= node->min.real &&
+               doc->numbers[node->field - N_FIELD] <= node->max.real;
     case QUERY_TAG:
         for (size_t i = 0; i < doc->tag_count; i++)
             true_count += text_matches(node, words[doc->tags[i]]);

@@ -293,10 +293,10 @@ static struct model_share share_of(const struct query_node *node, const struct m
     case QUERY_PHRASE: share.matches = has_phrase(node, doc); break;
     case QUERY_OPTIONAL: share.matches = true; break;
     case QUERY_NOT: return (struct model_share){ .matches = !share.matches };
-    case QUERY_VECTOR_RANGE: share.matches = doc->vector * doc->vector <= node->max; break;
+    case QUERY_VECTOR_RANGE: share.matches = doc->vector * doc->vector <= node->radius; break;
     case QUERY_ALL: add_value(&share, request->has_knn ? 0 : term_share(doc, 1, 0), false); break;
     case QUERY_RANGE:
-        share.matches = doc->number >= node->min && doc->number <= node->max;
+        share.matches = doc->number >= node->min.real && doc->number <= node->max.real;
         share.value = request->scorer != SCORER_BM25STD;
         break;
     default: break;
