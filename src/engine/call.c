@@ -188,9 +188,18 @@ static void count_error(struct engine *engine, struct bytes text, bool is_own)
     engine->counters.error_replies++;
 }
 
+/* Some errors of search are sentences without a code, because libraries compare their whole text.
+ * Their first words must not use up the places of the codes. */
+static bool has_code(struct bytes text)
+{
+    size_t size = 0;
+    while (size < text.size && text.data[size] >= 'A' && text.data[size] <= 'Z') size++;
+    return size > 1 && size < text.size && text.data[size] == ' ';
+}
+
 void engine_count_error(struct engine *engine, struct bytes text)
 {
-    count_error(engine, text, true);
+    count_error(engine, has_code(text) ? text : BYTES("ERR"), true);
 }
 
 void engine_error(struct engine *engine, struct resp_writer *writer, const char *text)
@@ -226,9 +235,9 @@ void reply_error_bytes(struct call *call, struct bytes text, bool is_new)
     resp_error_bytes(call->writer, text);
 }
 
-void reply_error_without_code(struct call *call, struct bytes text)
+void reply_error_relayed(struct call *call, struct bytes text)
 {
-    engine_count_error(call->engine, BYTES("ERR"));
+    engine_count_error(call->engine, text);
     reply_error_bytes(call, text, false);
 }
 

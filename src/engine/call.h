@@ -200,10 +200,10 @@ void reply_modules(struct call *call);
 void reply_error(struct call *call, const char *text);
 void reply_error_format(struct call *call, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* An error of somebody else's making, which may hold any bytes; `is_new`: not counted before. */
+/* An error of a script's making, which may hold any bytes; `is_new`: not counted before. */
 void reply_error_bytes(struct call *call, struct bytes text, bool is_new);
-/* For an error that begins with a user's text in place of a code. It is counted as ERR. */
-void reply_error_without_code(struct call *call, struct bytes text);
+/* An error of another node. Its code is one of the server's own, so it is always counted. */
+void reply_error_relayed(struct call *call, struct bytes text);
 void reply_syntax_error(struct call *call);
 void reply_wrong_arity(struct call *call);
 void reply_wrong_type(struct call *call);

@@ -28,7 +28,7 @@
 #define ERROR_CODE_MAX  24
 /* Scripts can make up codes: theirs get a line while there are fewer than this, as in Valkey. */
 #define ERROR_CODES_OPEN 128
-#define ERROR_CODES_MAX  192 /* the server has about thirty of its own */
+#define ERROR_CODES_MAX  256 /* the server has about fifty of its own */
 
 struct error_count {
     char code[ERROR_CODE_MAX];

@@ -248,6 +248,45 @@ static bool run_update(const struct replay *replay)
 
 /* ---- The commands ---- */
 
+/* Redis's RERANK tunes only a graph that it keeps on disk, so an index is the same without it. This
+ * takes it out of each `VECTOR HNSW count name value ...` in the words, and returns how many are
+ * left. `counts` has room for the text of a number in the place of each word. */
+static size_t remove_rerank(struct bytes *argv, size_t argc, char (*counts)[NUMBER_TEXT_MAX])
+{
+    size_t kept = 0;
+    for (size_t at = 0; at < argc;) {
+        uint64_t count;
+        argv[kept++] = argv[at++];
+        if (kept < 3 || !bytes_is_word(argv[kept - 3], "vector") ||
+            !bytes_is_word(argv[kept - 2], "hnsw") ||
+            !number_parse_unsigned(argv[kept - 1], &count) || count % 2 != 0 || count > argc - at)
+            continue;
+        size_t first = kept;
+        for (size_t end = at + count; at < end; at += 2) {
+            if (bytes_is_word(argv[at], "rerank")) continue;
+            argv[kept++] = argv[at];
+            argv[kept++] = argv[at + 1];
+        }
+        if (kept - first < count)
+            argv[first - 1] =
+                bytes_of(counts[first], number_print((int64_t)(kept - first), counts[first]));
+    }
+    return kept;
+}
+
+static bool run_without_rerank(bool (*run)(const struct replay *replay), struct replay replay)
+{
+    struct bytes *argv = memory_alloc(replay.argc * sizeof(*argv));
+    char(*counts)[NUMBER_TEXT_MAX] = memory_alloc(replay.argc * sizeof(*counts));
+    memcpy(argv, replay.argv, replay.argc * sizeof(*argv));
+    replay.argc = remove_rerank(argv, replay.argc, counts);
+    replay.argv = argv;
+    bool is_applied = run(&replay);
+    memory_free(counts);
+    memory_free(argv);
+    return is_applied;
+}
+
 static const struct {
     const char *verb; /* what follows `FT.`, or Redis 8's `_FT.` */
     size_t argc_min;
@@ -276,7 +315,7 @@ enum foreign_outcome foreign_apply(struct search_catalog *catalog, const struct 
     struct replay replay = { catalog, keyspace, db, argv + 1, argc - 1, loss };
     for (size_t i = 0; i < COUNT_OF(commands); i++) {
         if (bytes_is_word(verb, commands[i].verb) && replay.argc >= commands[i].argc_min)
-            return commands[i].run(&replay) ? FOREIGN_APPLIED : FOREIGN_DROPPED;
+            return run_without_rerank(commands[i].run, replay) ? FOREIGN_APPLIED : FOREIGN_DROPPED;
     }
     return FOREIGN_UNKNOWN;
 }

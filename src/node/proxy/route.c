@@ -94,6 +94,7 @@ static const struct {
     { "ft.explain",     { .kind = ROUTE_INDEX, QUEUED } },
     { "ft.explaincli",  { .kind = ROUTE_INDEX, QUEUED } },
     { "ft.profile",     { .kind = ROUTE_INDEX, QUEUED } },
+    { "ft._aliaslist",  { .kind = ROUTE_INDEX, QUEUED } },
     { "ft._list",       { .kind = ROUTE_INDEX, QUEUED } },
 
     { "subscribe",    { .kind = ROUTE_SUBSCRIBE } },

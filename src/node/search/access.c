@@ -54,14 +54,26 @@ bool index_may_be_named(const struct call *call, const struct catalog_entry *ent
     return acl_caller_has_right(call, &right);
 }
 
-/* INFO and /metrics show the first word of an error as its code, which must not be a name. */
+/* Redis OM for Node.js compares the whole text. The one for .NET looks in it for a capital I, and
+ * mem0 for a small one. */
+void index_reply_change_error(struct call *call, struct bytes text)
+{
+    bool is_drop = bytes_starts_with(bytes_text(call->command->name), BYTES("ft.drop"));
+    if (is_drop && bytes_equal(text, BYTES(INDEX_UNKNOWN)) &&
+        call->session->library != LIBRARY_OF_REDIS)
+        text = BYTES(INDEX_UNKNOWN " (Unknown Index name)");
+    reply_error_relayed(call, text);
+}
+
 void index_reply_error(struct call *call, struct bytes text)
 {
+    /* Only for 0.6: it begins this error with the name, which a client would take for a code. */
     struct bytes end = BYTES(INDEX_NOT_FOUND);
-    if (text.size >= end.size && bytes_equal(bytes_from(text, text.size - end.size), end))
-        reply_error_without_code(call, text);
+    if (text.size >= end.size && bytes_equal(bytes_from(text, text.size - end.size), end) &&
+        !bytes_starts_with(text, BYTES("ERR ")))
+        reply_error_format(call, "ERR %.*s", (int)text.size, text.data);
     else
-        reply_error_bytes(call, text, true);
+        reply_error_relayed(call, text);
 }
 
 static bool has_hash_tag(struct bytes name)

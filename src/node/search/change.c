@@ -66,7 +66,7 @@ static enum progress step_here(struct call *call, struct ongoing_change *change)
     if (outcome == CHANGE_MADE)
         reply_ok(call);
     else if (outcome != CHANGE_ANSWERED)
-        reply_error(call, own.error.text);
+        index_reply_change_error(call, bytes_text(own.error.text));
     return IS_ANSWERED;
 }
 

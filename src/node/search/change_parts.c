@@ -2,7 +2,7 @@
  *
  *     FT._INDEXES ALL               the records of all databases that are not pinned
  *     FT._INDEXES NAMED word ...    the record of the index with that name or alias, if any
- *     FT._INDEXES NAMES "" ...      the names of the database's indexes that the user may read
+ *     FT._INDEXES NAMES "" ...      what FT._LIST or FT._ALIASLIST finds on this shard
  *     FT._CHANGE step name run-id record time ...
  *
  * The dots stand for the client's command. The steps of FT._CHANGE are:
@@ -57,16 +57,6 @@ static void list_records(const struct call *call, struct buffer *list)
     }
 }
 
-static void list_names(const struct call *inner, struct buffer *list)
-{
-    const struct search_catalog *catalog = index_catalog(inner);
-    for (size_t i = 0; i < catalog_count(catalog); i++) {
-        const struct catalog_entry *entry = catalog_at(catalog, i);
-        if (catalog_db(entry) == (uint32_t)inner->session->db && index_may_be_named(inner, entry))
-            index_records_add(list, catalog_definition(entry)->name);
-    }
-}
-
 /* Checks the user's rights to the keys of the index, so that a shard refuses a change before any
  * other has made it. The change itself reports what is wrong with a new definition. */
 static bool may_change(struct call *inner, const struct catalog_entry *entry)
@@ -112,7 +102,7 @@ void ft_indexes_part(struct call *call)
     else if (is_all)
         list_records(call, &list);
     else
-        list_names(&inner, &list);
+        index_list_names(&inner, &list);
     report_reply(call, &(struct index_report){ .is_settled = indexes_are_settled(node_of(call)),
                                                .list = buffer_bytes(&list) });
     buffer_fini(&list);

@@ -17,8 +17,9 @@
 
 /* ---- access.c. A function that returns false has replied ---- */
 
-/* The end of an error that begins with the name of an index. */
+/* What a query says after the name of a missing index, and what a change says without it. */
 #define INDEX_NOT_FOUND ": no such index"
+#define INDEX_UNKNOWN   "Unknown index name"
 
 struct search_catalog *index_catalog(const struct call *call);
 /* Finds an index of the session's database by name or alias; NULL if there is none. */
@@ -30,8 +31,10 @@ bool index_permit(struct call *call, const struct search_definition *definition,
 bool index_permit_deletion(struct call *call, const struct search_definition *definition);
 /* Whether the call's reply may name the index. This one never replies. */
 bool index_may_be_named(const struct call *call, const struct catalog_entry *entry);
-/* Replies with the error of a query, this node's or another shard's. */
+/* Replies with a shard's error for a query. */
 void index_reply_error(struct call *call, struct bytes text);
+/* Replies with the error of a change, this node's or a shard's, as the client's library needs it. */
+void index_reply_change_error(struct call *call, struct bytes text);
 /* Returns the one slot that has all keys of such an index, or -1 if they may be in any. */
 int32_t index_owner_slot(const struct call *call, const struct search_definition *definition);
 /* The slot that an index of this name has if it has one owner, or -1 if it cannot have one. */

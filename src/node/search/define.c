@@ -59,7 +59,7 @@ static enum change_outcome create(struct call *call, struct index_change *change
 static enum change_outcome alter(struct call *call, struct index_change *change)
 {
     struct catalog_entry *entry = index_find_named(call, change->name);
-    if (entry == NULL) return fail(change, false, "Unknown index name");
+    if (entry == NULL) return fail(change, false, INDEX_UNKNOWN);
     if (!may_change(call, entry)) return CHANGE_ANSWERED;
     struct search_definition *definition = search_definition_alter(
         catalog_definition(entry), call->argv + 2, call->argc - 2, &change->error);
@@ -71,7 +71,7 @@ static enum change_outcome alter(struct call *call, struct index_change *change)
 static enum change_outcome drop(struct call *call, struct index_change *change)
 {
     struct catalog_entry *entry = index_find_named(call, change->name);
-    if (entry == NULL) return fail(change, true, "Unknown index name");
+    if (entry == NULL) return fail(change, true, INDEX_UNKNOWN);
     if (!may_change(call, entry)) return CHANGE_ANSWERED;
     indexes_propagate_drop(node_of(call), call, entry);
     catalog_drop(index_catalog(call), entry);
@@ -97,7 +97,7 @@ static enum change_outcome give_alias(struct call *call, struct index_change *ch
     struct bytes alias = call->argv[1];
     struct catalog_entry *entry = index_find_named(call, change->name);
     if (entry == NULL)
-        return fail(change, false, "Unknown index name (or name is an alias itself)");
+        return fail(change, false, INDEX_UNKNOWN " (or name is an alias itself)");
     if (!may_change(call, entry)) return CHANGE_ANSWERED;
     const struct catalog_entry *holder = index_find(call, alias);
     const char *why = why_no_alias(entry, holder, alias);

@@ -57,13 +57,10 @@ struct catalog_entry *query_find_index(struct call *call)
     struct shown_text name = search_shown(call_arg(call, 1));
     /* Each of the three phrases is what some library looks for. */
     enum query_command command = query_command_of(call);
-    struct buffer error = { 0 };
     if (command == READS_INFO || command == READS_TAGS)
-        buffer_printf(&error, "Unknown index name: no such index, %s not found", name.text);
+        reply_error_format(call, INDEX_UNKNOWN ": no such index, %s not found", name.text);
     else
-        buffer_printf(&error, "%s" INDEX_NOT_FOUND, name.text);
-    index_reply_error(call, buffer_bytes(&error));
-    buffer_fini(&error);
+        reply_error_format(call, "ERR %s" INDEX_NOT_FOUND, name.text);
     return NULL;
 }
 

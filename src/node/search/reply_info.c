@@ -258,18 +258,6 @@ static void reply_failures(struct call *call, const struct catalog_stats *stats)
     pairs_end(&pairs);
 }
 
-/* Failures are counted for the whole index, so a field has only its names here. */
-static void reply_field_statistics(struct call *call, const struct search_definition *definition)
-{
-    reply_array(call, definition->field_count);
-    for (size_t i = 0; i < definition->field_count; i++) {
-        struct pairs pairs = pairs_begin(call);
-        reply_bytes(put(&pairs, "identifier"), definition->fields[i].identifier);
-        reply_bytes(put(&pairs, "attribute"), definition->fields[i].name);
-        pairs_end(&pairs);
-    }
-}
-
 static void put_additions(struct pairs *pairs, const struct index_facts *facts)
 {
     const struct catalog_stats *stats = &facts->stats;
@@ -297,7 +285,8 @@ void reply_index_info(struct call *call, const struct index_facts *facts)
         reply_stop_words(put(&pairs, "stopwords_list"), &definition->words);
     reply_zeros(put(&pairs, "dialect_stats"), dialects, true);
     reply_failures(put(&pairs, "Index Errors"), &facts->stats);
-    reply_field_statistics(put(&pairs, "field statistics"), definition);
+    /* Failures are counted for the whole index, and go-redis panics on a field without its own. */
+    reply_array(put(&pairs, "field statistics"), 0);
     put_additions(&pairs, facts);
     pairs_end(&pairs);
 }

@@ -1,7 +1,7 @@
 /* The reply of FT.PROFILE: that of its query, and where the time went.
  *
  * A flat profile is a list of pairs, as in RediSearch 2.10. Libraries read its first four entries
- * by their places, and take any others as they come. */
+ * by their places, and take any others as they come. GLIDE fails on any value that is no number. */
 #include "node/search/query.h"
 
 static void write_name(struct call *call, const char *name, bool is_flat)
@@ -21,25 +21,45 @@ static void write_time(struct call *call, const char *name, uint64_t time_ns, bo
     write_ms(call, time_ns);
 }
 
-/* The caller appends `more_count` entries. */
-static void write_profile(struct call *call, const struct query_profile *profile, size_t more_count,
-                          bool is_flat)
+static bool takes_only_numbers(const struct call *call)
 {
-    (is_flat ? reply_array : reply_map)(call, 8 + more_count);
-    write_time(call, "Total profile time", profile->elapsed_ns, is_flat);
-    write_time(call, "Parsing time", profile->stage_ns[STAGE_PARSING], is_flat);
-    write_time(call, "Pipeline creation time", profile->stage_ns[STAGE_PLANNING], is_flat);
+    return call->session->library == LIBRARY_GLIDE;
+}
+
+static void write_count(struct call *call, const char *name, uint64_t count, bool is_flat)
+{
+    write_name(call, name, is_flat);
+    reply_integer(call, (int64_t)count);
+}
+
+static void write_iterators(struct call *call, const struct query_profile *profile, bool is_flat)
+{
+    if (takes_only_numbers(call)) {
+        write_time(call, "Iterators time", profile->stage_ns[STAGE_MATCHING], is_flat);
+        write_count(call, "Iterators counter", profile->match_count, is_flat);
+        return;
+    }
     write_name(call, "Iterators profile", is_flat);
     (is_flat ? reply_array : reply_map)(call, is_flat ? 4 : 2);
     reply_simple(call, "Time");
     write_ms(call, profile->stage_ns[STAGE_MATCHING]);
     reply_simple(call, "Counter");
     reply_integer(call, (int64_t)profile->match_count);
+}
+
+/* The caller appends `more_count` entries. */
+static void write_profile(struct call *call, const struct query_profile *profile, size_t more_count,
+                          bool is_flat)
+{
+    (is_flat ? reply_array : reply_map)(call, 8 + takes_only_numbers(call) + more_count);
+    write_time(call, "Total profile time", profile->elapsed_ns, is_flat);
+    write_time(call, "Parsing time", profile->stage_ns[STAGE_PARSING], is_flat);
+    write_time(call, "Pipeline creation time", profile->stage_ns[STAGE_PLANNING], is_flat);
+    write_iterators(call, profile, is_flat);
     write_time(call, "Sorting time", profile->stage_ns[STAGE_SORTING], is_flat);
     write_time(call, "Reply time", profile->stage_ns[STAGE_REPLYING], is_flat);
     write_time(call, "Indexing time", profile->stage_ns[STAGE_INDEXING], is_flat);
-    write_name(call, "Slices", is_flat);
-    reply_integer(call, (int64_t)profile->slice_count);
+    write_count(call, "Slices", profile->slice_count, is_flat);
 }
 
 static void add_profile(struct query_profile *sum, const struct query_profile *part)
@@ -63,7 +83,10 @@ void reply_profile(struct call *call, struct output_mark start, const struct que
     for (size_t i = 0; i < shards.count; i++) add_profile(&sum, &shards.items[i].profile);
     write_profile(call, &sum, shards.count > 0, is_flat);
     if (shards.count == 0) return;
-
+    if (takes_only_numbers(call)) {
+        write_count(call, "Shards", shards.count, is_flat);
+        return;
+    }
     write_name(call, "Shards", is_flat);
     reply_array(call, shards.count);
     for (size_t i = 0; i < shards.count; i++) {

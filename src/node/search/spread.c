@@ -11,6 +11,7 @@
 #include "base/number.h"
 #include "index_format/record.h"
 #include "node/core/state.h"
+#include "node/search/commands.h"
 #include "node/search/report.h"
 
 /* Only other clients' changes of the same index make a command start over. */
@@ -282,6 +283,6 @@ bool spread_step(struct call *call, struct spread *spread)
     if (spread->error.size == 0)
         reply_ok(call);
     else
-        reply_error_bytes(call, buffer_bytes(&spread->error), true);
+        index_reply_change_error(call, buffer_bytes(&spread->error));
     return true;
 }

@@ -52,7 +52,8 @@ class Replies(eirtest.TestCase):
         client = self.start_server().client()
         for request, error in (
                 ("FT.INFO i", "Unknown index name: no such index, i not found"),
-                ("FT.DROPINDEX i", "Unknown index name"), ("FT.SEARCH i *", "i: no such index"),
+                ("FT.DROPINDEX i", "Unknown index name (Unknown Index name)"),
+                ("FT.SEARCH i *", "ERR i: no such index"),
                 (" ".join(CREATE), "OK"), (" ".join(CREATE), "Index already exists"),
                 ("FT.DROPINDEX i D", "Unknown argument `D`"),
                 ("FT.ALIASUPDATE i i", "Alias is the name of an index"),
@@ -229,7 +230,7 @@ class Rights(eirtest.TestCase):
         self.assertFalse(self.may(client, "FT._LIST"))
         client.call("SELECT", 1)
         self.assertEqual(client.call("FT._LIST"), [])
-        self.assertEqual(str(client.ask("FT.SEARCH", "every", "*")), "every: no such index")
+        self.assertEqual(str(client.ask("FT.SEARCH", "every", "*")), "ERR every: no such index")
 
     def test_files_may_name_any_search_command(self):
         server = self.new_server(aclfile="users.acl")
