@@ -102,10 +102,23 @@ static void objkeys(struct call *call)
 
 /* ---- RESP ---- */
 
-static void reply_number(struct call *call, struct json_numeric numeric)
+static bool is_whole(struct bytes number)
 {
+    for (size_t i = 1; i < number.size; i++)
+        if (number.data[i] < '0' || number.data[i] > '9') return false;
+    return true;
+}
+
+static void reply_number(struct call *call, struct bytes stored)
+{
+    struct json_numeric numeric = json_numeric_of(stored);
     if (numeric.is_integer) {
         reply_integer(call, numeric.integer);
+        return;
+    }
+    /* RESP has no integer of this size, and a double would lose its last digits. */
+    if (numeric.real != 0 && is_whole(stored)) {
+        reply_bytes(call, stored);
         return;
     }
     struct buffer text = { 0 };
@@ -120,7 +133,7 @@ static void reply_structure(struct json_request *request, const struct json_valu
     enum json_type type = json_value_type(value);
     if (type == JSON_NULL) reply_null(call);
     if (type == JSON_BOOLEAN) resp_simple_bytes(call->writer, json_value_text(value));
-    if (type == JSON_NUMBER) reply_number(call, json_numeric_of(json_value_text(value)));
+    if (type == JSON_NUMBER) reply_number(call, json_value_text(value));
     if (type == JSON_STRING) reply_string_bytes(call, json_value_text(value));
     if (!json_is_container(value)) return;
 

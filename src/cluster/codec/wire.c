@@ -50,7 +50,7 @@
 #define CAPABILITY_HEARTBEATS 1024
 /* Only for 0.6: it tests each of the other capabilities, which all later releases have. */
 #define CAPABILITIES_OF_ALL (0xffff & ~CAPABILITY_HEARTBEATS)
-_Static_assert(RELEASE - VERSION_FIRST_RELEASE < 15, "the number must fit into the version");
+static_assert(RELEASE - VERSION_FIRST_RELEASE < 15, "the number must fit into the version");
 
 enum wire_offset {
     AT_LENGTH = 4,

@@ -34,6 +34,7 @@ DIFFERENT = {
     "filter-037",  # unlike valkey-json, Eir allows nested members in a filter, such as @.m.z
     "filter-029",  # unlike valkey-json, Eir returns a filter's matches in document order
     "get-021", "key-018",
+    "number-013",  # JSON.RESP keeps the digits of an integer beyond 64 bits with a sign
 }
 # Cases in which Eir counts a negative index from the end, unlike valkey-json.
 FROM_THE_END = {"array-050", "array-051", "array-052", "array-074"}
@@ -82,6 +83,11 @@ class Commands(eirtest.TestCase):
                     self.assertNotEqual(ours, theirs)
                 else:
                     self.assertEqual(ours, theirs)
+
+    def test_resp_keeps_the_digits_of_a_large_integer(self):
+        numbers = [2**64 - 1, -2**63 - 1, 10**30 + 1]
+        self.client.call("JSON.SET", "d", "$", text(numbers))
+        self.assertEqual(self.client.call("JSON.RESP", "d"), ["[", *(b"%d" % n for n in numbers)])
 
     def test_negative_bounds_count_from_the_end(self):
         for start in range(-5, 5):
