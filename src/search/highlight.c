@@ -149,7 +149,7 @@ static bool is_sought_in(const struct query_node *node, const struct search_fiel
     return node->text_fields.bits[field->text_index / 64] >> field->text_index % 64 & 1;
 }
 
-/* A word of the text is found by a term's word or stem, and its stem only by a stem. */
+/* Finds a term by its stem, or by its word. */
 static const struct query_node *find_exact(struct highlighter *highlighter,
                                            const struct search_field *field, struct bytes text,
                                            bool is_stem)
@@ -164,50 +164,79 @@ static const struct query_node *find_exact(struct highlighter *highlighter,
             high = middle;
     }
     for (; low < count && bytes_equal(sought[low].text, text); low++) {
-        if (is_sought_in(sought[low].node, field) && (sought[low].is_stem || !is_stem))
+        if (is_sought_in(sought[low].node, field) && sought[low].is_stem == is_stem)
             return sought[low].node;
         highlighter->work -= 1 + (int64_t)text.size / 64;
     }
     return NULL;
 }
 
+/* A word is its own stem too. */
+static const struct query_node *find_by_stem(struct highlighter *highlighter,
+                                             const struct search_field *field,
+                                             const struct word *word)
+{
+    if (word->kind != WORD_SPACED || word->is_stop_word || (field->flags & FIELD_NOSTEM))
+        return NULL;
+    const struct query_node *term = find_exact(highlighter, field, word->text, true);
+    if (term != NULL) return term;
+    term = find_exact(highlighter, field, words_accented_stem(highlighter->stemmer, word), true);
+    if (term != NULL || !word_has_lost_accents(word)) return term;
+    return find_exact(highlighter, field, words_indexed_stem(highlighter->stemmer, word->text),
+                      true);
+}
+
 static const struct query_node *find_term(struct highlighter *highlighter,
                                           const struct search_field *field, struct bytes word)
 {
+    const struct search_language *language = highlighter->definition->language;
     const struct query_node *term = find_exact(highlighter, field, word, false);
-    if (term == NULL && !(field->flags & FIELD_NOSTEM)) {
-        struct bytes stem = words_indexed_stem(highlighter->stemmer, word);
-        if (stem.size > 0) term = find_exact(highlighter, field, stem, true);
-    }
     const struct sought_text *inexact = ITEMS(highlighter->inexact, sought_text);
     size_t count = ITEM_COUNT(highlighter->inexact, sought_text);
     for (size_t i = 0; term == NULL && i < count && --highlighter->work > 0; i++) {
         const struct query_node *node = inexact[i].node;
-        if (is_sought_in(node, field) && term_matches(node, word, &highlighter->work)) term = node;
+        if (is_sought_in(node, field) &&
+            term_matches_word(language, node, word, &highlighter->work))
+            term = node;
     }
     return term;
+}
+
+/* Of a bigram, only the second character is new. If the query seeks the bigram, that marks the
+ * first one too. */
+static void add_word(struct highlighter *highlighter, const struct search_field *field,
+                     const struct word *word)
+{
+    size_t count = ITEM_COUNT(highlighter->words, text_word);
+    struct text_word *last = count > 0 ? &ITEMS(highlighter->words, text_word)[count - 1] : NULL;
+    struct text_word added = { .start = last != NULL ? MAX(word->start, last->end) : word->start,
+                               .end = word->end,
+                               .term = find_term(highlighter, field, word->text) };
+    if (added.term == NULL) added.term = find_by_stem(highlighter, field, word);
+    if (word->kind == WORD_BIGRAM) {
+        ensure(last != NULL);
+        if (last->term == NULL) last->term = added.term;
+        if (added.term == NULL) added.term = find_term(highlighter, field, word->character);
+    }
+    /* One character may fold into several words, as a fraction does. */
+    if (last != NULL && added.start == added.end) {
+        if (last->term == NULL) last->term = added.term;
+        return;
+    }
+    APPEND(highlighter->words, added);
 }
 
 static void cut_words(struct highlighter *highlighter, const struct search_field *field,
                       struct bytes text)
 {
-    const struct search_language *language = highlighter->definition->language;
     highlighter->words.size = 0;
-    for (size_t at = 0; at < text.size && highlighter->work > 0;) {
-        if (words_is_separator(language, text.data[at])) {
-            at++;
-            continue;
-        }
-        struct text_word word = { .start = at };
-        while (at < text.size && !words_is_separator(language, text.data[at]))
-            at += text.data[at] == '\\' ? 2 : 1;
-        word.end = at = MIN(at, text.size);
-        struct bytes spelled = bytes_of(text.data + word.start, word.end - word.start);
-        if (words_next(language, &spelled, &highlighter->word))
-            word.term = find_term(highlighter, field, buffer_bytes(&highlighter->word));
-        APPEND(highlighter->words, word);
+    struct word_cutter cutter;
+    word_cutter_init(&cutter, highlighter->definition->language, text);
+    for (struct word word; highlighter->work > 0 && word_cutter_next(&cutter, &word);) {
+        add_word(highlighter, field, &word);
         highlighter->work -= WORD_WORK;
     }
+    word_cutter_fini(&cutter);
 }
 
 /* ---- Fragments ---- */
@@ -287,6 +316,12 @@ static void append_between(struct bytes text, bool is_summary, struct buffer *in
     if (!is_summary && text.size > 0) buffer_append(into, text);
 }
 
+/* Marked characters that touch share one pair of tags. */
+static bool are_marked_together(const struct text_word *first)
+{
+    return first[0].term != NULL && first[1].term != NULL && first[0].end == first[1].start;
+}
+
 /* A summary's fragment reaches from its first word to its last, and else the whole text is one. */
 static void write_fragment(struct highlighter *highlighter, const struct search_field *field,
                            struct bytes text, struct text_fragment fragment, struct buffer *into)
@@ -297,9 +332,11 @@ static void write_fragment(struct highlighter *highlighter, const struct search_
     for (size_t i = fragment.first; i < fragment.end; i++) {
         bool is_marked = words[i].term != NULL && highlighter->is_marked[field->text_index];
         append_between(bytes_of(text.data + at, words[i].start - at), is_summary, into);
-        if (is_marked) append_charged(highlighter, highlighter->request->highlight.open, into);
+        if (is_marked && (i == fragment.first || !are_marked_together(&words[i - 1])))
+            append_charged(highlighter, highlighter->request->highlight.open, into);
         buffer_append(into, bytes_of(text.data + words[i].start, words[i].end - words[i].start));
-        if (is_marked) append_charged(highlighter, highlighter->request->highlight.close, into);
+        if (is_marked && (i + 1 == fragment.end || !are_marked_together(&words[i])))
+            append_charged(highlighter, highlighter->request->highlight.close, into);
         at = words[i].end;
     }
     if (is_summary)

@@ -375,6 +375,10 @@ static bool read_word_option(struct arguments *arguments, struct language_option
         return read_punctuation(arguments, &words->punctuation);
     if (arguments_accept(arguments, "MINSTEMSIZE"))
         return read_count(arguments, "MINSTEMSIZE", 1, UINT32_MAX, &words->stemmed_size_min);
+    if (arguments_accept(arguments, "KEEPACCENTS")) {
+        words->keeps_accents = true;
+        return true;
+    }
     if (arguments_accept(arguments, "NOSTOPWORDS")) {
         words->has_stop_words = true;
         words->stop_word_count = 0;
@@ -556,6 +560,7 @@ static void put_options(struct writer *writer, const struct search_definition *d
     if (words->punctuation.size > 0) put_text(writer, "PUNCTUATION", words->punctuation);
     if (words->stemmed_size_min != WORDS_STEMMED_SIZE_MIN)
         put_count(writer, "MINSTEMSIZE", words->stemmed_size_min);
+    if (words->keeps_accents) put_word(writer, "KEEPACCENTS");
 
     unsigned flags = definition->flags;
     if (flags & INDEX_NOOFFSETS) flags &= ~(unsigned)INDEX_NOHL;

@@ -19,6 +19,7 @@ struct word_batch {
     struct {
         uint64_t hash, place;
         size_t start, size; /* in `texts` */
+        bool is_counted;    /* in the length of its document */
     } words[WORD_BATCH_MAX];
     size_t count, texts_size;
     char texts[WORD_BATCH_MAX * 16];
@@ -106,10 +107,11 @@ static void add_posting(struct search_index *index, struct search_term *term, ui
     index->record_count++;
 }
 
-static void add_word(struct search_index *index, struct search_term *word, uint64_t place)
+static void add_word(struct search_index *index, struct search_term *word, uint64_t place,
+                     bool is_counted)
 {
     struct postings *postings = &word->postings;
-    uint64_t weight = index->text_weights[index_field_of(index, place)];
+    uint64_t weight = is_counted ? index->text_weights[index_field_of(index, place)] : 0;
     uint64_t before = postings->last_id > index->docs.last_id ? postings->last_frequency : 0;
     postings->last_frequency = (uint32_t)MIN(before + weight, UINT32_MAX);
     index->next_size.length += weight;
@@ -133,68 +135,90 @@ static void flush_words(struct search_index *index, struct word_batch *batch, in
         terms[i] = find_or_add_term(index, &index->words, batch->words[i].hash, text, work);
         postings_prefetch_end(&terms[i]->postings);
     }
-    for (size_t i = 0; i < batch->count; i++) add_word(index, terms[i], batch->words[i].place);
+    for (size_t i = 0; i < batch->count; i++)
+        add_word(index, terms[i], batch->words[i].place, batch->words[i].is_counted);
     batch->count = batch->texts_size = 0;
 }
 
-static void add_words(struct search_index *index, const struct search_field *field,
-                      struct bytes rest, uint64_t *position, int64_t *work)
+static inline void batch_word(struct search_index *index, struct word_batch *batch,
+                              struct bytes text, uint64_t place, bool is_counted, int64_t *work)
 {
-    if (rest.size == 0 && (field->flags & FIELD_INDEXEMPTY)) {
-        /* An empty value is the empty word, which takes no position. */
-        uint64_t hash = dictionary_hash(&index->words, BYTES_EMPTY);
-        add_posting(index, find_or_add_term(index, &index->words, hash, BYTES_EMPTY, work),
-                    *position << index->field_bits | field->text_index);
+    uint64_t hash = dictionary_hash(&index->words, text);
+    if (batch->count == WORD_BATCH_MAX || text.size > sizeof(batch->texts) - batch->texts_size)
+        flush_words(index, batch, work);
+    if (text.size > sizeof(batch->texts)) {
+        add_word(index, find_or_add_term(index, &index->words, hash, text, work), place,
+                 is_counted);
         return;
     }
-    struct word_batch batch;
-    batch.count = batch.texts_size = 0;
-    while (words_next(index->definition->language, &rest, &index->scratch)) {
-        struct bytes text = buffer_bytes(&index->scratch);
-        uint64_t hash = dictionary_hash(&index->words, text);
-        uint64_t place = (*position)++ << index->field_bits | field->text_index;
-        if (batch.count == WORD_BATCH_MAX || text.size > sizeof(batch.texts) - batch.texts_size)
-            flush_words(index, &batch, work);
-        if (text.size > sizeof(batch.texts)) {
-            add_word(index, find_or_add_term(index, &index->words, hash, text, work), place);
-            continue;
-        }
-        if (index->words.table != NULL) table_prefetch_bucket(index->words.table, hash);
-        batch.words[batch.count].hash = hash;
-        batch.words[batch.count].place = place;
-        batch.words[batch.count].start = batch.texts_size;
-        batch.words[batch.count++].size = text.size;
-        memcpy(batch.texts + batch.texts_size, text.data, text.size);
-        batch.texts_size += text.size;
-    }
-    flush_words(index, &batch, work);
+    if (index->words.table != NULL) table_prefetch_bucket(index->words.table, hash);
+    batch->words[batch->count].hash = hash;
+    batch->words[batch->count].place = place;
+    batch->words[batch->count].is_counted = is_counted;
+    batch->words[batch->count].start = batch->texts_size;
+    batch->words[batch->count++].size = text.size;
+    memcpy(batch->texts + batch->texts_size, text.data, text.size);
+    batch->texts_size += text.size;
+}
+
+static struct search_term *find_or_add_word(struct search_index *index, struct bytes text,
+                                            int64_t *work)
+{
+    return find_or_add_term(index, &index->words, dictionary_hash(&index->words, text), text, work);
 }
 
 static void add_marked(struct search_index *index, struct bytes text, uint64_t place, int64_t *work)
 {
-    uint64_t hash = dictionary_hash(&index->words, text);
-    add_posting(index, find_or_add_term(index, &index->words, hash, text, work), place);
+    add_posting(index, find_or_add_word(index, text, work), place);
 }
 
-/* Each stem gets the place of its word. `position` is that of the value's first word. */
-static void add_stems(struct search_index *index, const struct search_value *value,
-                      const char *language_name, uint64_t position, int64_t *work)
+/* A stem is a marked term, at the place of its word, if `stems` does not lead to that word: since
+ * the document has a language of its own, or since the stemmer needs the accents that it lost. */
+static void add_stem(struct search_index *index, struct search_language *stemmer,
+                     const struct word *word, uint64_t place, int64_t *work)
+{
+    struct bytes stem = words_accented_stem(stemmer, word);
+    *work -= 30;
+    if (stem.size == 0) return;
+    buffer_clear(&index->scratch);
+    buffer_append_byte(&index->scratch, MARK_STEM);
+    buffer_append(&index->scratch, stem);
+    stem = bytes_from(buffer_bytes(&index->scratch), 1);
+    if (!index_marks_stems(index) && bytes_equal(stem, words_indexed_stem(stemmer, word->text)))
+        return;
+    add_marked(index, buffer_bytes(&index->scratch), place, work);
+}
+
+static void add_words(struct search_index *index, const struct search_value *value,
+                      const char *language_name, uint64_t *position, int64_t *work)
 {
     const struct search_field *field = &index->definition->fields[value->field];
-    if (field->flags & FIELD_NOSTEM) return;
-    struct search_language *language = index->definition->language;
-    struct search_language *stemmer = words_language_for_stems(language, language_name);
-    struct bytes rest = value->text;
-    for (; words_next(language, &rest, &index->scratch); position++) {
-        struct bytes stem = words_indexed_stem(stemmer, buffer_bytes(&index->scratch));
-        *work -= 30;
-        if (stem.size == 0) continue;
-        buffer_clear(&index->scratch);
-        buffer_append_byte(&index->scratch, MARK_STEM);
-        buffer_append(&index->scratch, stem);
-        add_marked(index, buffer_bytes(&index->scratch),
-                   position << index->field_bits | field->text_index, work);
+    if (value->text.size == 0 && (field->flags & FIELD_INDEXEMPTY)) {
+        /* An empty value is the empty word, which takes no position. */
+        add_marked(index, BYTES_EMPTY, *position << index->field_bits | field->text_index, work);
+        return;
     }
+    struct search_language *language = index->definition->language;
+    bool is_stemmed = !(field->flags & FIELD_NOSTEM), marks_all_stems = index_marks_stems(index);
+    struct search_term *stop_words = NULL;
+    struct word_batch batch;
+    batch.count = batch.texts_size = 0;
+    struct word_cutter cutter;
+    word_cutter_init(&cutter, language, value->text);
+    for (struct word word; word_cutter_next(&cutter, &word);) {
+        uint64_t place = (*position)++ << index->field_bits | field->text_index;
+        batch_word(index, &batch, word.text, place, !word.is_stop_word, work);
+        if (word.kind == WORD_BIGRAM) {
+            batch_word(index, &batch, word.character, place, false, work);
+        } else if (word.is_stop_word) {
+            if (stop_words == NULL) stop_words = find_or_add_word(index, STOP_WORDS_TERM, work);
+            add_posting(index, stop_words, place);
+        } else if (is_stemmed && (marks_all_stems || word_has_lost_accents(&word))) {
+            add_stem(index, words_language_for_stems(language, language_name), &word, place, work);
+        }
+    }
+    word_cutter_fini(&cutter);
+    flush_words(index, &batch, work);
 }
 
 static void add_missing_fields(struct search_index *index, const struct search_document *document,
@@ -264,8 +288,7 @@ static void add_records(struct search_index *index, const struct search_document
         if (search_type_has_numbers(field->type)) add_number(index, value, work);
         if (field->type != FIELD_TEXT) continue;
         if (!is_first) position += VALUE_GAP;
-        if (index_marks_stems(index)) add_stems(index, value, document->language, position, work);
-        add_words(index, field, value->text, &position, work);
+        add_words(index, value, document->language, &position, work);
     }
     if (index->has_missing_terms || document->misfit_count > 0)
         add_missing_fields(index, document, work);

@@ -86,11 +86,14 @@ static inline uint64_t index_id_of_pair(struct tree_pair pair)
 enum term_mark {
     MARK_MISSING = 'M', /* the number of a field follows, which its documents lack */
     MARK_STEM = 'S',    /* a stem follows */
+    MARK_STOP = 'W',    /* nothing follows: it has the places of all stop words, for slops */
 };
+
+#define STOP_WORDS_TERM bytes_of((const char[]){ MARK_STOP }, 1)
 
 static inline bool index_is_marked(struct bytes term)
 {
-    return term.size > 0 && (term.data[0] == MARK_MISSING || term.data[0] == MARK_STEM);
+    return term.size > 0 && term.data[0] >= 'A' && term.data[0] <= 'Z';
 }
 
 #define MISSING_TERM_SIZE 3

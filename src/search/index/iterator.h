@@ -49,6 +49,7 @@ struct search_iterator {
             union {
                 struct search_iterator *proximity; /* of an AND that is being planned, or NULL */
                 struct proximity_window *window;   /* of an ITERATOR_PROXIMITY */
+                struct stop_word_count *stops;     /* of one of its operands, or NULL */
                 bool lacks_word;                   /* of a phrase */
             };
         } group;

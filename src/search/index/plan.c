@@ -64,6 +64,21 @@ static const struct search_dictionary *dictionary_of(const struct search_plan *p
     return node->kind == QUERY_TAG ? &index->fields[node->field].tags : &index->words;
 }
 
+static bool is_stop_word(const struct search_plan *plan, struct bytes word)
+{
+    return words_is_stop_word(plan->context.index->definition->language, word);
+}
+
+/* A phrase stands wherever one of its words does. Its stop words stand almost everywhere, so only
+ * the last one counts, and only if the phrase has no other word. The empty word has no position. */
+static bool counts_for_slop(const struct search_plan *plan, const struct search_iterator *group,
+                            const struct search_term *term)
+{
+    if (group->kind != ITERATOR_PHRASE || !is_stop_word(plan, term_text(term)))
+        return term->size > 0;
+    return group->group.next_node == NULL && plan->words.group.count == group->group.first_word;
+}
+
 static void add_term(struct search_plan *plan, struct search_iterator *group,
                      const struct search_term *term, const struct text_fields *fields)
 {
@@ -73,20 +88,34 @@ static void add_term(struct search_plan *plan, struct search_iterator *group,
     bool is_word = group->node->kind == QUERY_WORD || group->node->kind == QUERY_PHRASE;
     child->term.fields = is_word ? fields : NULL;
     add_child(plan, group, child);
-    /* The empty word has no position. */
-    if (plan->open_proximity_count > 0 && is_word && term->size > 0)
+    if (plan->open_proximity_count > 0 && is_word && counts_for_slop(plan, group, term))
         add_child(plan, &plan->words, child);
+}
+
+/* NULL if the index lacks the text. */
+static const struct search_term *
+find_term(struct search_plan *plan, const struct search_dictionary *dictionary, struct bytes text)
+{
+    *plan->context.work -= 15 + (int64_t)text.size / 16;
+    return dictionary_find(dictionary, dictionary_hash(dictionary, text), text);
 }
 
 /* False if the index lacks the text. */
 static bool add_exact(struct search_plan *plan, struct search_iterator *group, struct bytes text)
 {
-    const struct search_dictionary *dictionary = dictionary_of(plan, group->node);
-    const struct search_term *term =
-        dictionary_find(dictionary, dictionary_hash(dictionary, text), text);
-    *plan->context.work -= 15 + (int64_t)text.size / 16;
+    const struct search_term *term = find_term(plan, dictionary_of(plan, group->node), text);
     if (term != NULL) add_term(plan, group, term, &group->node->text_fields);
     return term != NULL;
+}
+
+/* Those of the node's fields in which a stem matches. */
+static const struct text_fields *stemmed_fields(struct search_plan *plan,
+                                                const struct query_node *node)
+{
+    struct text_fields *fields = arena_alloc(&plan->context.arena, sizeof(*fields));
+    for (size_t i = 0; i < COUNT_OF(fields->bits); i++)
+        fields->bits[i] = node->text_fields.bits[i] & plan->context.index->stemmed_fields.bits[i];
+    return fields;
 }
 
 /* The words of a stem are found by its hash alone, which is keyed and has 64 bits. */
@@ -94,10 +123,7 @@ static enum plan_state add_words_of_stem(struct search_plan *plan, struct search
 {
     const struct search_index *index = plan->context.index;
     const struct query_node *node = group->node;
-    struct text_fields *fields = arena_alloc(&plan->context.arena, sizeof(*fields));
-    for (size_t i = 0; i < COUNT_OF(fields->bits); i++)
-        fields->bits[i] = node->text_fields.bits[i] & index->stemmed_fields.bits[i];
-
+    const struct text_fields *fields = stemmed_fields(plan, node);
     struct search_term before_all = { .size = 0 };
     struct tree_pair last = { .key = dictionary_hash(&index->words, node->stem) };
     for (;;) {
@@ -114,13 +140,27 @@ static enum plan_state add_words_of_stem(struct search_plan *plan, struct search
     }
 }
 
-static void add_marked_stem(struct search_plan *plan, struct search_iterator *group)
+/* Adds the stem as a marked term, and as a word. "Being" is not to find every "be". */
+static void add_stem(struct search_plan *plan, struct search_iterator *group)
 {
-    struct bytes stem = group->node->stem;
-    char *text = arena_alloc(&plan->context.arena, 1 + stem.size);
+    const struct search_dictionary *words = &plan->context.index->words;
+    const struct query_node *node = group->node;
+    char *text = arena_alloc(&plan->context.arena, 1 + node->stem.size);
     text[0] = MARK_STEM;
-    memcpy(text + 1, stem.data, stem.size);
-    add_exact(plan, group, bytes_of(text, 1 + stem.size));
+    memcpy(text + 1, node->stem.data, node->stem.size);
+    const struct search_term *term = find_term(plan, words, bytes_of(text, 1 + node->stem.size));
+    if (term != NULL) add_term(plan, group, term, stemmed_fields(plan, node));
+    if (bytes_equal(node->stem, node->text) || is_stop_word(plan, node->stem)) return;
+    term = find_term(plan, words, node->stem);
+    if (term != NULL) add_term(plan, group, term, stemmed_fields(plan, node));
+}
+
+static bool is_expansion(const struct search_plan *plan, const struct query_node *node,
+                         struct bytes text)
+{
+    if (node->kind != QUERY_WORD) return term_matches(node, text, plan->context.work);
+    return !index_is_marked(text) && term_matches_word(plan->context.index->definition->language,
+                                                       node, text, plan->context.work);
 }
 
 /* The terms with a prefix follow each other. Without a prefix, all terms are read. */
@@ -141,8 +181,7 @@ static enum plan_state add_expansions(struct search_plan *plan, struct search_it
             term = group->group.last_term = run.pairs[i].pointer;
             *plan->context.work -= 4;
             if (!bytes_starts_with(term_text(term), prefix)) return PLAN_DONE;
-            bool is_marked = node->kind == QUERY_WORD && index_is_marked(term_text(term));
-            if (!is_marked && term_matches(node, term_text(term), plan->context.work)) {
+            if (is_expansion(plan, node, term_text(term))) {
                 if (++plan->expansion_count > SEARCH_EXPANSIONS_MAX)
                     return PLAN_TOO_MANY_EXPANSIONS;
                 add_term(plan, group, term, &node->text_fields);
@@ -159,8 +198,7 @@ static enum plan_state add_terms(struct search_plan *plan, struct search_iterato
     if (node->kind == QUERY_WORD && node->stem.size > 0) {
         enum plan_state state = add_words_of_stem(plan, group);
         if (state != PLAN_DONE) return state;
-        if (index_marks_stems(plan->context.index)) add_marked_stem(plan, group);
-        if (!bytes_equal(node->stem, node->text)) add_exact(plan, group, node->stem);
+        add_stem(plan, group);
     }
     char room[MISSING_TERM_SIZE];
     add_exact(plan, group,
@@ -191,6 +229,16 @@ static void begin_proximity(struct search_plan *plan, struct search_iterator *al
     plan->open_proximity_count++;
 }
 
+/* NULL if no document has a stop word. */
+static struct stop_word_count *create_stop_word_count(struct search_plan *plan)
+{
+    const struct search_term *term = find_term(plan, &plan->context.index->words, STOP_WORDS_TERM);
+    if (term == NULL) return NULL;
+    struct stop_word_count *stops = arena_alloc(&plan->context.arena, sizeof(*stops));
+    *stops = (struct stop_word_count){ .cursor.postings = &term->postings };
+    return stops;
+}
+
 /* Copies the terms of the AND's latest operand, whose cursors have not moved yet. Each AND above
  * copies them again, so the copies count as expansions. */
 static enum plan_state add_proximity_operand(struct search_plan *plan, struct search_iterator *all)
@@ -200,6 +248,7 @@ static enum plan_state add_proximity_operand(struct search_plan *plan, struct se
         if (++plan->expansion_count > SEARCH_EXPANSIONS_MAX) return PLAN_TOO_MANY_EXPANSIONS;
         if (proximity->group.open_child == NULL) {
             proximity->group.open_child = create(plan, ITERATOR_OR, NULL);
+            proximity->group.open_child->group.stops = create_stop_word_count(plan);
             add_child(plan, proximity, proximity->group.open_child);
         }
         struct search_iterator *term = create(plan, ITERATOR_TERM, NULL);
@@ -341,6 +390,7 @@ static struct search_iterator *begin_node(struct search_plan *plan, const struct
     } else if (node->kind != QUERY_NONE) {
         iterator->is_planned = false;
         iterator->group.next_node = node->first_child;
+        iterator->group.first_word = plan->words.group.count;
         if (query_has_proximity(node)) begin_proximity(plan, iterator);
     }
     return iterator;

@@ -69,42 +69,67 @@ static bool count_operands(struct iterator_context *context, struct search_itera
     return true;
 }
 
-/* Takes the position at which the next operand was found. If that lies beyond the window, the
- * window moves just far enough, and the operands are tried again. */
-static void take_position(struct search_iterator *near, uint64_t position)
+/* Counts the stop words up to the operand's word. False: the work is used up. */
+static bool count_stop_words(struct iterator_context *context, struct stop_word_count *stops,
+                             struct posting word)
 {
-    struct proximity_window *window = near->group.window;
-    struct query_proximity proximity = near->node->proximity;
-    /* In order, the window must also have room for the operands that are still to come. */
-    uint64_t before = proximity.is_in_order ? window->fit_count : window->operand_count - 1;
-    uint64_t reach = before + proximity.slop;
-    if (proximity.is_in_order && window->fit_count == 0) window->start = position;
-    if (position - window->start <= reach) {
-        window->fit_count++;
-        window->from = proximity.is_in_order ? position + 1 : window->start;
-        near->group.at++;
-    } else {
-        window->from = window->start = position - reach;
-        window->fit_count = near->group.at = 0;
+    if (stops->id != word.id) stops->count = 0;
+    stops->id = word.id;
+    struct posting target = { word.id, 0 };
+    for (;;) {
+        postings_seek(&stops->cursor, target, context->index->version, context->work);
+        if (!posting_is_below(stops->cursor.posting, word)) return true;
+        if (target.place > 0 && --*context->work <= 0) return false;
+        stops->count++;
+        target.place = stops->cursor.posting.place + 1;
     }
 }
 
+/* Widens the window to the word at which an operand was found. */
+static void take_word(const struct iterator_context *context, struct search_iterator *near,
+                      const struct search_iterator *operand)
+{
+    struct proximity_window *window = near->group.window;
+    const struct stop_word_count *stops = operand->group.stops;
+    struct posting word = first_of(operand);
+    uint64_t position = word.place >> context->index->field_bits;
+    uint64_t before = position - (stops != NULL ? stops->count : 0);
+    bool counts = stops == NULL || posting_is_below(word, stops->cursor.posting);
+    if (window->fit_count == 0 || position < window->first) {
+        window->first = position;
+        window->before = before;
+    }
+    window->until = MAX(window->until, before + counts);
+    window->counted_count += counts;
+    window->fit_count++;
+    if (near->node->proximity.is_in_order) window->from = position + 1;
+}
+
+/* Each round finds the narrowest window that begins at `from` or later. If too many other words lie
+ * in it, the next round begins behind its first word. */
 static enum iterator_answer slide(struct iterator_context *context, struct search_iterator *near,
                                   uint64_t id)
 {
     struct proximity_window *window = near->group.window;
-    while (window->fit_count < window->operand_count) {
+    for (;;) {
+        if (window->fit_count == window->operand_count) {
+            uint64_t allowed = (uint64_t)window->counted_count + near->node->proximity.slop;
+            if (window->until - window->before <= allowed) return ANSWER_YES;
+            window->from = window->first + 1;
+            window->until = window->fit_count = window->counted_count = near->group.at = 0;
+        }
         struct search_iterator *operand = near->group.children[near->group.at];
-        if (first_of(operand).id > id) {
-            near->group.at++;
-        } else {
+        if (first_of(operand).id <= id) {
             if (!seek_operand(context, operand, id, window->from)) return ANSWER_OPEN;
             if (first_of(operand).id > id) return ANSWER_NO;
-            take_position(near, first_of(operand).place >> context->index->field_bits);
+            struct stop_word_count *stops = operand->group.stops;
+            if (stops != NULL && !count_stop_words(context, stops, first_of(operand)))
+                return ANSWER_OPEN;
+            take_word(context, near, operand);
         }
+        near->group.at++;
         if (--*context->work <= 0) return ANSWER_OPEN;
     }
-    return ANSWER_YES;
 }
 
 enum iterator_answer proximity_ask(struct iterator_context *context, struct search_iterator *near,

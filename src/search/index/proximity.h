@@ -6,10 +6,19 @@
 
 /* All zero stands before a document. */
 struct proximity_window {
-    uint64_t start, from;   /* its first position, and where the next operand is sought */
+    uint64_t from;          /* the position at which the next operand is sought */
+    uint64_t first;         /* the lowest position of the operands that have been found */
+    uint64_t before, until; /* the words that count before that, and up to the highest one */
     uint32_t operand_count; /* of those that have a word in the document */
-    uint32_t fit_count;     /* of those that have been found in the window */
+    uint32_t fit_count;     /* of those that have been found since the window last moved */
+    uint32_t counted_count; /* of those, the ones that were not found at a stop word */
     bool has_counted;
+};
+
+/* Stop words take positions, but do not count for a slop. Each operand counts those before it. */
+struct stop_word_count {
+    struct postings_cursor cursor; /* of STOP_WORDS_TERM */
+    uint64_t id, count;
 };
 
 /* Answers for an ITERATOR_PROXIMITY. Each of its children has, as its own children, the terms of

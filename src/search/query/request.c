@@ -15,7 +15,7 @@ struct request_reader {
     struct query_parser parser;
     const char *language; /* NULL: that of the index */
     bool is_verbatim;
-    bool has_no_content, has_scorer;
+    bool has_no_content;
     size_t sort_at; /* the place of SORTBY's field among the arguments; 0: there is none */
     struct node_list filters;
     struct search_marked_fields *marked; /* of the HIGHLIGHT or SUMMARIZE that came last */
@@ -300,7 +300,7 @@ static bool read_scorer(struct request_reader *reader)
     for (size_t i = 0; i < COUNT_OF(names); i++) {
         if (!bytes_equal(name, bytes_text(names[i]))) continue;
         reader->parser.request->scorer = (enum search_scorer)i;
-        reader->has_scorer = true;
+        reader->parser.request->has_named_scorer = true;
         return true;
     }
     return arguments_fail(&reader->arguments, "No such scorer %s", search_shown(name).text);
@@ -450,7 +450,7 @@ static void choose_default_order(struct request_reader *reader)
 {
     struct search_request *request = reader->parser.request;
     if (request->has_knn) return;
-    if (!request->has_scores && !reader->has_scorer &&
+    if (!request->has_scores && !request->has_named_scorer &&
         reader->parser.definition->score_field.size == 0 && !is_ranked(request->query))
         return;
     request->order = ORDER_BY_SCORE;
@@ -526,6 +526,7 @@ struct search_request *search_request_create(const struct search_definition *def
 {
     struct search_request *request = memory_alloc_zero(sizeof(*request));
     request->limit = DEFAULT_LIMIT;
+    request->scorer = SCORER_BM25STD;
     request->timeout_ms = -1;
     struct request_reader reader = {
         .arguments = { .argv = argv, .count = argc, .first_number = 2, .error = error },

@@ -71,7 +71,8 @@ struct query_node {
     uint32_t term_number;                  /* its place in struct search_statistics */
     const struct query_node *earlier_term; /* the one with the number before, or NULL */
     enum term_match match;
-    uint8_t edit_count; /* MATCH_FUZZY */
+    uint8_t edit_count;    /* MATCH_FUZZY */
+    bool skips_stop_words; /* an affix, pattern or fuzzy term stands for none but its own text */
     /* QUERY_WORD: it also matches this among the stems, and among the words. Empty: no stems. */
     struct bytes stem;
     struct text_fields text_fields;     /* QUERY_WORD and QUERY_PHRASE */
@@ -158,6 +159,8 @@ struct search_request {
     bool is_descending;
     uint64_t offset, limit;
     enum search_scorer scorer;
+    bool has_named_scorer;
+    bool scores_as_0_6; /* Only for 0.6: see search_request_score_as_0_6 */
     bool has_scores;                      /* WITHSCORES */
     const struct query_node *last_term;   /* of the words and tags, or NULL */
     struct search_statistics *statistics; /* owned; of all shards. NULL: those of the index count */
@@ -182,6 +185,14 @@ static inline size_t search_statistics_size(const struct search_request *request
 {
     size_t count = request->last_term == NULL ? 0 : request->last_term->term_number + 1;
     return sizeof(struct search_statistics) + count * TERM_ROLE_COUNT * sizeof(uint64_t);
+}
+
+/* Only for 0.6: makes the request score as that release does. Its default is TFIDF, and its BM25STD
+ * has another constant and does not prefer a whole word. */
+static inline void search_request_score_as_0_6(struct search_request *request)
+{
+    request->scores_as_0_6 = true;
+    if (!request->has_named_scorer) request->scorer = SCORER_TFIDF;
 }
 
 /* Whether the request's result depends on statistics. */

@@ -15,8 +15,17 @@ static size_t character_size(struct bytes text, size_t at)
     return MAX(size, 1);
 }
 
-/* Whether Levenshtein's distance is at most `edit_count`. An edit is needed only where the texts
- * first differ, so three edits take at most 40 calls, each of linear time, and need no table. */
+static bool begin_exchanged(struct bytes a, struct bytes b, size_t a_size, size_t b_size)
+{
+    return a.size >= a_size + b_size && b.size >= a_size + b_size &&
+           character_size(a, a_size) == b_size && character_size(b, b_size) == a_size &&
+           memcmp(a.data, b.data + b_size, a_size) == 0 &&
+           memcmp(b.data, a.data + a_size, b_size) == 0;
+}
+
+/* Whether the distance is at most `edit_count`: Levenshtein's, in which the exchange of two
+ * neighbours is one edit too. An edit is needed only where the texts first differ, so three edits
+ * take at most 85 calls, each of linear time, and need no table. */
 static bool is_within_edits(struct bytes a, struct bytes b, unsigned edit_count, int64_t *work)
 {
     size_t at = 0, a_size, b_size;
@@ -33,9 +42,14 @@ static bool is_within_edits(struct bytes a, struct bytes b, unsigned edit_count,
 
     struct bytes a_rest = bytes_from(a, at + a_size), b_rest = bytes_from(b, at + b_size);
     if (is_within_edits(a_rest, b_rest, edit_count, work)) return true;
-    return a_size > 0 && b_size > 0 &&
-           (is_within_edits(a_rest, bytes_from(b, at), edit_count, work) ||
-            is_within_edits(bytes_from(a, at), b_rest, edit_count, work));
+    if (a_size == 0 || b_size == 0) return false;
+    a = bytes_from(a, at);
+    b = bytes_from(b, at);
+    if (is_within_edits(a_rest, b, edit_count, work)) return true;
+    if (is_within_edits(a, b_rest, edit_count, work)) return true;
+    return begin_exchanged(a, b, a_size, b_size) &&
+           is_within_edits(bytes_from(a_rest, b_size), bytes_from(b_rest, a_size), edit_count,
+                           work);
 }
 
 /* After a mismatch, only the latest star takes one more character. So the cost is at most the
@@ -88,6 +102,16 @@ bool term_matches(const struct query_node *node, struct bytes text, int64_t *wor
     case MATCH_FUZZY: return is_within_edits(sought, text, node->edit_count, work);
     }
     ensure_unreachable();
+}
+
+bool term_matches_word(const struct search_language *language, const struct query_node *node,
+                       struct bytes word, int64_t *work)
+{
+    if (!term_matches(node, word, work)) return false;
+    if (bytes_equal(word, node->text)) return true;
+    if (node->skips_stop_words && words_is_stop_word(language, word)) return false;
+    /* Each bigram and emoji is within two edits of every word of two letters. */
+    return node->match != MATCH_FUZZY || !characters_begin_unspaced(word);
 }
 
 struct bytes term_match_prefix(const struct query_node *node)
