@@ -8,6 +8,7 @@
 
 #include "admin/visitor.h"
 #include "index_format/share.h"
+#include "node/bus/analyzers.h"
 #include "node/search/cursors.h"
 #include "node/search/graph_cache_file.h"
 #include "node/search/search.h"
@@ -65,6 +66,24 @@ static void measure_index(const struct catalog_entry *entry, struct info_sink *s
     buffer_fini(&name);
 }
 
+static void add_versions(const struct node *node, struct info_sink *sink)
+{
+    struct words_versions versions = analyzers_own_versions(node);
+    char stemmer[9];
+    (void)snprintf(stemmer, sizeof(stemmer), "%08x", (unsigned)versions.stemmer);
+    const struct info_row rows[] = {
+        { "eir_search_analyzer_version", INT(versions.rules),
+          ABOUT("The version of the rules by which texts are cut into words") },
+        { "eir_search_utf8proc_version", TEXT(versions.utf8proc),
+          ABOUT("The version of the library utf8proc") },
+        { "eir_search_unicode_version", TEXT(versions.unicode),
+          ABOUT("The version of Unicode that utf8proc knows") },
+        { "eir_search_stemmer_digest", TEXT(stemmer),
+          ABOUT("A digest of the languages and some stems of libstemmer, which tells no version") },
+    };
+    info_add(sink, rows, COUNT_OF(rows));
+}
+
 void info_search(struct node *node, struct info_sink *sink)
 {
     const struct search_catalog *catalog = search_catalog_of(node);
@@ -110,6 +129,7 @@ void info_search(struct node *node, struct info_sink *sink)
                   "Vectors that were found in the cache file, and not linked again") },
     };
     info_add(sink, rows, COUNT_OF(rows));
+    add_versions(node, sink);
     for (size_t i = 0; sink->page != NULL && i < catalog_count(catalog); i++)
         measure_index(catalog_at(catalog, i), sink);
 }

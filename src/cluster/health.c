@@ -107,6 +107,9 @@ static const struct {
         "Wait. If full syncs repeat, its log says why" },
     [PROBLEM_NO_REPLICA] = { "no-replica", WEIGHT_WARNING, "Primary %n has no replica",
         "Add a node, or ask for no replicas with CLUSTER SCALE" },
+    [PROBLEM_ANALYZERS_DIFFER] = { "analyzers-differ", WEIGHT_WARNING,
+        "Nodes %n and %a cut or stem words differently, so a search may miss documents",
+        "Give all nodes the same release and libraries. INFO search shows their versions" },
     [PROBLEM_LOSS] = { "loss", WEIGHT_WARNING, "The shard of slots %s has lost data", acknowledge },
     [PROBLEM_GIVEN_UP] = { "given-up", WEIGHT_WARNING,
         "The shard of slots %s has given up any data that only node %a had", acknowledge },
@@ -365,6 +368,32 @@ static void judge_slots(const struct health_facts *facts, struct health *health)
     health->slots_refused = SLOT_COUNT;
 }
 
+/* Of the nodes with a known analyzer other than `unlike`, returns the one with the lowest id, which
+ * is the same on every node; or NULL. */
+static const struct health_node *find_analyzer(const struct health_facts *facts, uint32_t unlike)
+{
+    const struct health_node *lowest = NULL;
+    for (size_t i = 0; i < facts->node_count; i++) {
+        const struct health_node *node = &facts->nodes[i];
+        if (node->analyzer == 0 || node->analyzer == unlike) continue;
+        if (lowest == NULL || memcmp(node->name.id, lowest->name.id, NODE_ID_SIZE) < 0)
+            lowest = node;
+    }
+    return lowest;
+}
+
+static void judge_analyzers(const struct health_facts *facts, struct health *health)
+{
+    const struct health_node *one = find_analyzer(facts, 0);
+    const struct health_node *other = one != NULL ? find_analyzer(facts, one->analyzer) : NULL;
+    if (other == NULL) return;
+    struct health_problem problem =
+        problem_of(PROBLEM_ANALYZERS_DIFFER, SLOTS_NONE, MAX(one->analyzer_ms, other->analyzer_ms));
+    problem.node = one->name;
+    problem.awaited = other->name;
+    add(health, problem);
+}
+
 static void judge_risks(const struct health_facts *facts, struct health *health)
 {
     for (size_t i = 0; i < facts->loss_count; i++) {
@@ -458,6 +487,7 @@ void health_judge(const struct health_facts *facts, struct health *health)
                          problem_kind_refuses(kind_reported(facts->nodes));
     if (refuses_alone) add(health, problem_reported(facts, 0, facts->nodes->report));
     judge_risks(facts, health);
+    judge_analyzers(facts, health);
     if (health->problem_count > 1)
         qsort(health->problems, health->problem_count, sizeof(*health->problems), compare_problems);
     if (health->slots_refused == 0)

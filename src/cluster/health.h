@@ -32,6 +32,8 @@ struct health_node {
     time_ms failed_ms;  /* since when the node is FAIL */
     time_ms lacking_ms; /* the time since which this primary has lacked a replica */
     const struct health_report *report; /* the node's health report; NULL: it reported no trouble */
+    uint32_t analyzer;   /* the digest of how it cuts and stems words; 0: unknown or irrelevant */
+    time_ms analyzer_ms; /* since when that is known */
 };
 
 /* A loss of data in some slots, which no operator has acknowledged yet. */

@@ -2,6 +2,7 @@ cluster_lib = static_library('eir_cluster',
   files(
     'admission_view.c',
     'cluster.c',
+    'codec/analyzer_report.c',
     'codec/auth.c',
     'codec/conf.c',
     'codec/eir_messages.c',

@@ -18,6 +18,7 @@
 #include "node/backup/cut.h"
 #include "node/backup/download.h"
 #include "node/backup/last.h"
+#include "node/bus/analyzers.h"
 #include "node/bus/bus.h"
 #include "node/bus/failover_order.h"
 #include "node/bus/health_watch.h"
@@ -163,6 +164,7 @@ static const struct service *const services[] = {
     &pending_orders_service,
     &voters_service,
     &health_watch_service,
+    &analyzers_service,
     &peer_stats_service,
     &proxy_reports_service,
     &secret_service,

@@ -50,6 +50,7 @@ enum problem_kind {
     PROBLEM_NOT_REPLICATING,
     PROBLEM_SYNCING,
     PROBLEM_NO_REPLICA,
+    PROBLEM_ANALYZERS_DIFFER,
     /* This problem is sent as PROBLEM_CANNOT_SAVE with a text, because a receiver drops a report
      * of a kind that it does not expect. */
     PROBLEM_AOF_BEHIND,

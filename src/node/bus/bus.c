@@ -16,6 +16,7 @@
 #include "node/aof/aof.h"
 #include "node/auth/admission.h"
 #include "node/auth/secret.h"
+#include "node/bus/analyzers.h"
 #include "node/bus/health_watch.h"
 #include "node/bus/heartbeat_links.h"
 #include "node/bus/metadata_file.h"
@@ -529,6 +530,7 @@ static bool bus_deliver_received(struct node *node, struct link *link, struct by
     if (message != NULL) return bus_message(node, link->number, message);
     peer_stats_receive(node, link, bytes);
     health_watch_receive(node, link, bytes);
+    analyzers_receive(node, link, bytes);
     proxy_reports_receive(node, link, bytes);
     return true;
 }

@@ -17,6 +17,7 @@
 #include "node/aof/aof.h"
 #include "node/auth/admission.h"
 #include "node/auth/secret.h"
+#include "node/bus/analyzers.h"
 #include "node/bus/metadata_file.h"
 #include "node/bus/nodes_conf.h"
 #include "node/bus/replica_acks.h"
@@ -105,16 +106,22 @@ static void update_own_report(const struct node *node, struct health_watch *watc
     watch->own.since_ms = goes_on ? before.since_ms : node->clock.now_ms;
 }
 
+/* Frees the message. */
+static void send_message(struct node *node, struct link *link, struct buffer *message)
+{
+    if (admission_holds(node, link))
+        secret_queue(node, link, buffer_bytes(message));
+    else
+        output_append(&link->output, buffer_bytes(message));
+    buffer_fini(message);
+    node_link_wants_send(node, link);
+}
+
 static void send_report(struct node *node, struct link *link, const struct health_report *report)
 {
     struct buffer message = { 0 };
     health_report_write(report, node->clock.now_ms, &message);
-    if (admission_holds(node, link))
-        secret_queue(node, link, buffer_bytes(&message));
-    else
-        output_append(&link->output, buffer_bytes(&message));
-    buffer_fini(&message);
-    node_link_wants_send(node, link);
+    send_message(node, link, &message);
 }
 
 static bool is_worth_telling(const struct node *node, const struct health_watch *watch)
@@ -185,6 +192,9 @@ void health_watch_greet(struct node *node, struct link *link, const struct clust
     tell_changes(node, watch);
     link->takes_health = true;
     if (!is_empty(&watch->told)) send_report(node, link, &watch->told);
+    struct buffer greeting = { 0 };
+    analyzers_write_greeting(node, &greeting);
+    if (greeting.size > 0) send_message(node, link, &greeting);
 }
 
 /* ---- the others' reports ---- */
@@ -341,6 +351,7 @@ void health_watch_judge(struct node *node, struct health *health)
     review_replicas(node, watch, &facts);
     facts.wants_replicas = wants_replicas(node, watch);
     date_lacks(node, watch, &facts);
+    analyzers_add_facts(node, &facts);
     /* If the quorum turns out to be lost, count the loss from now. The previous health check may be
      * long ago, if this process was paused. */
     if (!watch->lacks_quorum) watch->quorum_ms = facts.now_ms;

@@ -57,8 +57,8 @@ static void list_records(const struct call *call, struct buffer *list)
     }
 }
 
-/* Checks the user's rights to the keys of the index, so that a shard refuses a change before any
- * other has made it. The change itself reports what is wrong with a new definition. */
+/* Checks the user's rights to the keys of the index, and that this shard can read a new definition,
+ * so that it refuses a change before any other has made it. */
 static bool may_change(struct call *inner, const struct catalog_entry *entry)
 {
     const struct change_verb *verb = change_verb_find(inner->argv[0]);
@@ -68,9 +68,9 @@ static bool may_change(struct call *inner, const struct catalog_entry *entry)
         return entry == NULL || index_permit(inner, catalog_definition(entry), ACL_WRITES);
     if (entry != NULL) return true;
     struct search_error error;
-    struct search_definition *definition =
-        search_definition_create(inner->argv + 1, inner->argc - 1, &error);
-    bool is_allowed = definition == NULL || index_permit(inner, definition, ACL_WRITES);
+    struct search_definition *definition = index_definition_create(inner, &error);
+    if (definition == NULL) reply_error(inner, error.text);
+    bool is_allowed = definition != NULL && index_permit(inner, definition, ACL_WRITES);
     search_definition_destroy(definition);
     return is_allowed;
 }

@@ -2,9 +2,12 @@
  * code, as in RediSearch, because libraries compare the whole text. */
 #include "node/search/define.h"
 
+#include "base/error_text.h"
+#include "node/bus/analyzers.h"
 #include "node/core/indexes.h"
 #include "node/core/state.h"
 #include "node/search/commands.h"
+#include "node/search/upgrade.h"
 #include "search/arguments.h"
 #include "search/stored.h"
 
@@ -39,13 +42,47 @@ static bool is_defined_so(const struct call *call)
     return !stored_conflicts(index_catalog(call), &record);
 }
 
+/* The languages of libstemmer 2.2, the oldest that Eir is built with. */
+static bool is_common_language(const char *name)
+{
+    static const char *const names[] = {
+        "arabic",   "armenian",   "basque",   "catalan",    "danish",  "dutch",
+        "english",  "finnish",    "french",   "german",     "greek",   "hindi",
+        "hungarian", "indonesian", "irish",   "italian",    "lithuanian", "nepali",
+        "norwegian", "porter",    "portuguese", "romanian", "russian", "serbian",
+        "spanish",  "swedish",    "tamil",    "turkish",    "yiddish", NULL
+    };
+    return arguments_find_keyword(bytes_text(name), names) >= 0;
+}
+
+/* A replica is not asked, and drops a definition that it cannot read. */
+static bool suits_all_nodes(const struct node *node, const struct search_definition *definition,
+                            struct search_error *error)
+{
+    bool is_mixed = !copies_are_upgraded(node); /* Only for 0.6 */
+    if (is_mixed && definition->words.keeps_accents)
+        return search_fail(error, "%sKEEPACCENTS", error_search_needs_upgrade);
+    if (!is_common_language(definition->words.name) && (is_mixed || analyzers_differ(node)))
+        return search_fail(error, "%s", error_language_not_everywhere);
+    return true;
+}
+
+struct search_definition *index_definition_create(const struct call *call,
+                                                  struct search_error *error)
+{
+    struct search_definition *definition =
+        search_definition_create(call->argv + 1, call->argc - 1, error);
+    if (definition == NULL || suits_all_nodes(node_of(call), definition, error)) return definition;
+    search_definition_destroy(definition);
+    return NULL;
+}
+
 static enum change_outcome create(struct call *call, struct index_change *change)
 {
     /* Some libraries repeat FT.CREATE before every write, so one shard answers without parsing. */
     if (index_find(call, call->argv[1]) != NULL)
         return fail(change, change->is_for_shards && is_defined_so(call), "Index already exists");
-    struct search_definition *definition =
-        search_definition_create(call->argv + 1, call->argc - 1, &change->error);
+    struct search_definition *definition = index_definition_create(call, &change->error);
     if (definition == NULL) return CHANGE_REFUSED;
     struct search_catalog *catalog = index_catalog(call);
     bool is_allowed = index_permit(call, definition, ACL_WRITES);

@@ -35,6 +35,9 @@ struct change_verb {
 const struct change_verb *change_verb_find(struct bytes name);
 /* Whether the client's command, which has this verb, deletes the keys of its index. */
 bool change_deletes_keys(const struct call *call, const struct change_verb *verb);
+/* Reads the call's FT.CREATE. NULL: it is wrong, or some node might be unable to have the index. */
+struct search_definition *index_definition_create(const struct call *call,
+                                                  struct search_error *error);
 /* Finds an index of the session's database, but not by an alias. NULL: there is none. */
 struct catalog_entry *index_find_named(const struct call *call, struct bytes name);
 

@@ -33,6 +33,7 @@ static const struct situation {
     unsigned conditions;
     enum health_contact contacts[NODE_COUNT];
     enum problem_kind reports[NODE_COUNT];
+    uint32_t analyzers[NODE_COUNT];
 } situations[] = {
     /* clang-format off */
     { "serving ok 0/0/0" },
@@ -44,6 +45,10 @@ static const struct situation {
     { "at-risk ok 0/0/0 cannot-save", .reports[B1] = PROBLEM_CANNOT_SAVE },
     { "at-risk ok 0/0/0 refuses-writes", .reports[B] = PROBLEM_REFUSES_WRITES },
     { "at-risk ok 0/0/0 loss node-down", LOSS, { [B1] = CONTACT_CRASHED } },
+
+    /* An analyzer that is not known differs from none. */
+    { "serving ok 0/0/0", .analyzers = { 7, 0, 7, 0 } },
+    { "at-risk ok 0/0/0 analyzers-differ", .analyzers = { 0, 7, 8, 9 } },
 
     /* Replicas that are missing or not in sync, and so do not count as copies of the data. */
     { "at-risk ok 0/0/0 not-replicating", UNACKED },
@@ -150,6 +155,7 @@ static struct health_facts facts_of(const struct situation *situation, int viewe
             .contact_ms = since_ms,
             .failed_ms = since_ms,
             .report = &reports[i],
+            .analyzer = situation->analyzers[i],
         };
     }
     return (struct health_facts){ .now_ms = NOW_MS,
