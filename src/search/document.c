@@ -146,13 +146,6 @@ static bool refuse_type(struct key_reading *reading, enum json_type type)
     return false;
 }
 
-static struct numeric numeric_of_json(struct bytes text)
-{
-    struct numeric number = numeric_of_double(json_numeric_of(text).real + 0.0);
-    if (fabs(number.real) >= NUMERIC_LARGE_MIN) numeric_parse(text, &number);
-    return number;
-}
-
 static double read_element(struct key_reading *reading, const struct json_value *number)
 {
     reading->document->work += 2 * WORK_PER_VALUE;
@@ -340,7 +333,7 @@ static void read_language(struct key_reading *reading, const struct search_defin
 static struct datum datum_of_json(struct bytes text, struct workspace *space)
 {
     if (text.data[0] == 't' || text.data[0] == 'f') return datum_number(text.data[0] == 't');
-    if (text.data[0] != '"') return datum_number(json_numeric_of(text).real);
+    if (text.data[0] != '"') return datum_exact(numeric_of_json(text));
     buffer_clear(&space->unfinished);
     if (workspace_reserve(space, &space->unfinished, text.size) != NULL)
         json_string_decode(text, &space->unfinished);
@@ -352,13 +345,13 @@ static struct datum read_operand(struct key_reading *reading, const struct entry
 {
     if (field == NULL) return datum_text(entry_key(entry));
     struct hash_item item;
-    double number;
+    struct numeric number;
     if (!find_option_value(reading, entry, field, &item) ||
         !workspace_spend(space, item.value.size))
         return (struct datum){ .kind = DATUM_MISSING };
     if (entry_type(entry) == VALUE_JSON) return datum_of_json(item.value, space);
-    if (field->type == FIELD_NUMERIC && number_parse_double(item.value, &number))
-        return datum_number(number);
+    if (field->type == FIELD_NUMERIC && numeric_parse(item.value, &number))
+        return datum_exact(number);
     return datum_text(workspace_keep(space, item.value));
 }
 

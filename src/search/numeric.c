@@ -1,6 +1,7 @@
 /* Reading, printing and packing the numbers of search. */
 #include "search/numeric.h"
 
+#include "types/json/text.h"
 #include <math.h>
 #include <stdio.h>
 
@@ -49,6 +50,13 @@ bool numeric_parse(struct bytes text, struct numeric *number)
     bool is_large_integer = fabs(real) >= NUMERIC_LARGE_MIN && parse_integer(text, &integer);
     *number = is_large_integer ? numeric_of_integer(integer) : numeric_of_double(real + 0.0);
     return true;
+}
+
+struct numeric numeric_of_json(struct bytes text)
+{
+    struct numeric number = numeric_of_double(json_numeric_of(text).real + 0.0);
+    if (fabs(number.real) >= NUMERIC_LARGE_MIN) numeric_parse(text, &number);
+    return number;
 }
 
 struct bytes numeric_print(struct numeric number, int digits, char text[NUMBER_DOUBLE_MAX])

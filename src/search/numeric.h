@@ -30,6 +30,8 @@ bool numeric_to_integer(struct numeric number, __int128 *integer);
 /* Takes what number_parse_double takes. Digits with a sign, leading zeros or a fraction of zeros
  * are an integer. -0 becomes 0. */
 bool numeric_parse(struct bytes text, struct numeric *number);
+/* Takes the text of a JSON number. */
+struct numeric numeric_of_json(struct bytes text);
 /* Prints an integer of the exact range in full, and any other number with so many significant
  * digits, as %g does. 17 digits read back the same. */
 struct bytes numeric_print(struct numeric number, int digits, char text[NUMBER_DOUBLE_MAX]);

@@ -16,15 +16,17 @@ struct trial {
     struct search_definition *definition;
     struct lines lines;
     struct memory_quota quota;
+    bool has_older_member; /* Only for 0.6 */
     struct search_error error;
 };
 
 static struct aggregation *create(struct trial *trial)
 {
     struct search_request *request;
+    struct aggregation_options options = { .quota = &trial->quota,
+                                           .has_older_member = trial->has_older_member };
     struct aggregation *aggregation = aggregation_create(
-        trial->definition, trial->lines.argv, trial->lines.argc,
-        &(struct aggregation_options){ .quota = &trial->quota }, &request, &trial->error);
+        trial->definition, trial->lines.argv, trial->lines.argc, &options, &request, &trial->error);
     if (aggregation == NULL) {
         check_error(&trial->error);
         return NULL;
@@ -37,18 +39,32 @@ static struct aggregation *create(struct trial *trial)
     return aggregation;
 }
 
+/* Some numbers are neighbours that share one double, and some come in lists. */
+static struct datum make_number(struct workspace *space, uint64_t choice, bool may_be_list)
+{
+    __int128 base = choice % 3 == 0 && !space->has_older_member ? INT64_MAX : 0;
+    struct datum number = datum_exact(numeric_of_integer(base + choice % 5 - 1));
+    if (!may_be_list || choice % 7 != 0) return number;
+    space->unfinished.size = 0;
+    datum_write(space, number, &space->unfinished);
+    datum_write(space, datum_number(2.5), &space->unfinished);
+    return (struct datum){ .kind = DATUM_LIST,
+                           .bytes = workspace_keep(space, buffer_bytes(&space->unfinished)) };
+}
+
 static void load(struct aggregation *aggregation, unsigned row, enum load_time time,
                  struct datum *values)
 {
-    static const char *const texts[] = { "a", "b, a", "", "7", "2.35,48.85", "Ärger", "a" };
+    static const char *const texts[] = { "a", "b, a", "", "7", "2.35,48.85", "Ärger", "A" };
     const struct aggregate_pipeline *pipeline = aggregation_pipeline(aggregation);
     for (size_t i = 0; i < pipeline->load_count; i++) {
         const struct pipeline_load *one = &pipeline->loads[i];
         uint64_t choice = hash_integer(1000 * row + i + 1);
         if (one->time != time || one->kind == LOAD_ALL_FIELDS || choice % 8 == 0) continue;
-        values[one->slot] = one->kind >= LOAD_INDEXED
-                                ? datum_text(bytes_text(texts[choice % COUNT_OF(texts)]))
-                                : datum_number((double)(choice % 5) - 1);
+        values[one->slot] =
+            one->kind >= LOAD_INDEXED
+                ? datum_text(bytes_text(texts[choice % COUNT_OF(texts)]))
+                : make_number(aggregation_workspace(aggregation), choice, one->kind == LOAD_NUMBER);
     }
 }
 
@@ -84,7 +100,8 @@ static uint64_t digest_result(struct aggregation *aggregation)
         const struct datum *values = aggregation_row_at(aggregation, i);
         for (size_t j = 0; j < pipeline->column_count; j++) {
             struct datum value = values[pipeline->columns[j].slot];
-            digest = crc64(digest + value.kind, bytes_of(&value.number, sizeof(double)));
+            digest += value.kind + 8 * (uint64_t)value.remainder;
+            digest = crc64(digest, bytes_of(&value.number, sizeof(double)));
             if (value.bytes.size > 0) digest = crc64(digest, value.bytes);
         }
     }
@@ -171,6 +188,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct prng garbler;
     prng_init(&garbler, crc64(0, bytes_of(data, size)));
     lines_init(&trial.lines, bytes_of(data, size), '\n');
+    trial.has_older_member = prng_chance(&garbler, 1, 4);
     if (trial.lines.argc > 0) check_steps(&trial, &garbler);
     ensure(trial.quota.bytes == 0);
     lines_fini(&trial.lines);

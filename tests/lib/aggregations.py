@@ -21,7 +21,7 @@ def documents(prefix: str, count: int) -> dict[str, Row]:
     chance = random.Random(count)
     found = {}
     for i in range(count):
-        fields = {"g": chance.choice("abcd"), "c": chance.choice(["Red", "red", "Blue"]),
+        fields = {"g": chance.choice("abcd"), "c": chance.choice(["Red", "red", "blue"]),
                   "l": ",".join(chance.sample("xyz", chance.randint(1, 3))),
                   "t": chance.choice(["fox", "fox den", "Dog", ""]), "n": chance.randint(1, 6),
                   "m": chance.randrange(-40, 40) / 4, "v": chance.randrange(9)}
@@ -55,12 +55,14 @@ def comparable(reply: Any) -> tuple[int, list[Row]]:
                        for name, value in zip(row[::2], row[1::2])} for row in reply[1:]]
 
 
-def _sort(rows: list[Row], name: str, is_descending: bool = False) -> list[Row]:
-    """It is stable, and puts NaN and then missing values last."""
+def _sort(rows: list[Row], name: str, is_descending: bool = False, folds: bool = True) -> list[Row]:
+    """It is stable, and puts NaN and then missing values last. The field `c` is SORTABLE."""
     absent = [row for row in rows if row.get(name) is None]
     nan = [row for row in rows if row.get(name) != row.get(name)]
     others = [row for row in rows if row.get(name) is not None and row[name] == row[name]]
-    return sorted(others, key=lambda row: row[name], reverse=is_descending) + nan + absent
+    others.sort(key=lambda row: row[name].lower() if folds and name == "c" else row[name],
+                reverse=is_descending)
+    return others + nan + absent
 
 
 class Case:
@@ -70,6 +72,8 @@ class Case:
         self.chance, self.found = chance, found
         self.total: int | None = None
         self.serial = 0
+        # The MAX of the last SORTBY while a LIMIT may still outrank it; 0 stands for the default.
+        self.max: int | None = None
         # The names that steps may use, and those of fields that no step has used yet.
         self.numbers, self.texts, self.lists = ["n", "m"], ["g", "c", "l", "t"], []
         self.unloaded = {*self.numbers, *self.texts}
@@ -80,6 +84,9 @@ class Case:
                                                     self.sort, self.limit)
                                   if (last, step) != (self.limit, self.sort)])
             last()
+        if self.max == 0:
+            self.max = 10
+        self.apply_max()
         self.result = (len(self.rows) if self.total is None else self.total,
                        [{name: _printed(value) for name, value in row.items() if name != "#"}
                         for row in self.rows])
@@ -110,10 +117,12 @@ class Case:
         name = self.chance.choice(names)
         for row in self.rows if name in self.unloaded else []:
             if name in self.found[row["#"]]:
-                value = self.found[row["#"]][name]
-                row[name] = value.lower() if name == "c" else value
+                row[name] = self.found[row["#"]][name]
         self.unloaded.discard(name)
         return name
+
+    def apply_max(self) -> None:
+        self.rows, self.max = self.rows[:self.max or None], None
 
     def new_name(self) -> str:
         self.serial += 1
@@ -135,6 +144,7 @@ class Case:
                 row[name] = compute(value)
 
     def filter(self) -> None:
+        self.apply_max()
         name = self.use(self.numbers)
         self.words += ["FILTER", "!exists(@%s) || @%s > 2" % (name, name)]
         self.rows = [row for row in self.rows if row.get(name) is None or row[name] > 2]
@@ -182,6 +192,7 @@ class Case:
                 [] if kind == "AVG" else self.next_numbers)
 
     def group(self) -> None:
+        self.apply_max()
         keys = list(dict.fromkeys(self.use(self.numbers + self.texts + self.lists)
                                   for _ in range(self.chance.choice([0, 1, 1, 1, 2, 3]))))
         self.words += ["GROUPBY", len(keys), *("@" + key for key in keys)]
@@ -204,13 +215,14 @@ class Case:
         self.rows = [{**dict(zip(keys, values)),
                       **{name: reducers[name](rows) for name in reducers}}
                      for values, rows in groups.items()]
-        for key in reversed(keys):
-            self.rows = _sort(self.rows, key)
+        for folds, key in itertools.product((False, True), reversed(keys)):
+            self.rows = _sort(self.rows, key, folds=folds)
         self.texts = [key for key in keys if key not in self.numbers]
         self.numbers, self.lists, self.unloaded = self.next_numbers, [], set()
         self.total, self.has_page = None, False
 
     def sort(self) -> None:
+        self.apply_max()
         keys = [(self.use(self.numbers + self.texts), self.chance.choice(["ASC", "DESC"]))
                 for _ in range(self.chance.randint(1, 2))]
         self.words += ["SORTBY", 2 * len(keys), *(word for name, way in keys
@@ -218,14 +230,14 @@ class Case:
         for name, way in reversed(keys):
             self.rows = _sort(self.rows, name, way == "DESC")
         self.total, self.has_page = len(self.rows), True
-        if self.chance.random() < 0.5:
+        self.max = self.chance.choice([0, 0, 1, 7, 1000])
+        if self.max:
+            self.words += ["MAX", self.max]
+        if self.chance.random() < 0.3:
             self.limit()
-            return
-        count = self.chance.choice([1, 7, 1000])
-        self.words += ["MAX", count]
-        self.rows = self.rows[:count]
 
     def limit(self) -> None:
+        self.max = None
         offset, count = self.chance.choice([(0, 0), (0, 5), (3, 30), (0, 1000), (2, 1000)])
         self.words += ["LIMIT", offset, count]
         if not self.has_page:

@@ -272,8 +272,8 @@ static bool begin_merge(struct coordination *coordination, struct call *call)
         return false;
     }
     struct search_request *request;
-    coordination->aggregation = cursors_create_aggregation(
-        call, coordination->definition, coordination->style.default_dialect, &request);
+    coordination->aggregation =
+        cursors_create_aggregation(call, coordination->definition, &coordination->style, &request);
     search_request_destroy(request);
     return coordination->aggregation != NULL;
 }

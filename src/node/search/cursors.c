@@ -57,13 +57,14 @@ static uint64_t draw(const struct call *call)
 
 struct aggregation *cursors_create_aggregation(struct call *call,
                                                const struct search_definition *definition,
-                                               unsigned default_dialect,
+                                               const struct query_style *style,
                                                struct search_request **request)
 {
     struct aggregation_options options = { .quota = &cursors_of(node_of(call))->quota,
                                            .hash_key = *hash_key_of(call),
                                            .seed = draw(call),
-                                           .default_dialect = default_dialect };
+                                           .default_dialect = style->default_dialect,
+                                           .has_older_member = !style->all_upgraded };
     size_t memory_max = engine_settings(call->engine)->memory_max;
     options.quota->bytes_max =
         MIN(memory_max != 0 ? memory_max : SIZE_MAX, (size_t)SEARCH_AGGREGATIONS_SIZE_MAX);

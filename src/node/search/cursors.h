@@ -9,10 +9,12 @@
 #include "node/core/service.h"
 #include "search/aggregate/aggregation.h"
 
+struct query_style;
+
 /* Reads the call's FT.AGGREGATE. The caller owns `*request`. NULL: the call is answered. */
 struct aggregation *cursors_create_aggregation(struct call *call,
                                                const struct search_definition *definition,
-                                               unsigned default_dialect,
+                                               const struct query_style *style,
                                                struct search_request **request);
 /* Adopts a finished aggregation, and replies with its rows, or with the first ones and a cursor. */
 void cursors_reply(struct call *call, struct aggregation *aggregation,

@@ -96,8 +96,8 @@ static struct search_run *create_for_aggregation(struct call *call, struct catal
                                                  struct query_style *style, const uint8_t *slots)
 {
     struct search_request *request;
-    struct aggregation *aggregation = cursors_create_aggregation(call, catalog_definition(entry),
-                                                                 style->default_dialect, &request);
+    struct aggregation *aggregation =
+        cursors_create_aggregation(call, catalog_definition(entry), style, &request);
     if (aggregation == NULL) return NULL;
     if (request->timeout_ms >= 0) style->timeout_ms = request->timeout_ms;
     struct search_run *run = search_run_create(index_catalog(call), entry, request, slots);

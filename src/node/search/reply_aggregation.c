@@ -3,18 +3,22 @@
 #include "base/number.h"
 #include "node/search/query.h"
 
-static void write_scalar(struct call *call, struct datum value)
+static void write_scalar(struct call *call, const struct pipeline_column *column,
+                         struct datum value)
 {
     char digits[NUMBER_DOUBLE_MAX];
-    reply_bytes(call, value.kind == DATUM_NUMBER ? datum_print_number(value.number, digits)
-                                                 : value.bytes);
+    if (value.kind == DATUM_NUMBER)
+        value.bytes = datum_print_number(value, column->traits.is_stored, digits);
+    reply_bytes(call, value.bytes);
 }
 
 /* Returns how many elements it has written. */
-static size_t write_elements(struct call *call, struct datum list)
+static size_t write_elements(struct call *call, const struct pipeline_column *column,
+                             struct datum list)
 {
     size_t count = 0;
-    for (struct datum element; datum_next(&list, &element); count++) write_scalar(call, element);
+    for (struct datum element; datum_next(&list, &element); count++)
+        write_scalar(call, column, element);
     return count;
 }
 
@@ -25,20 +29,20 @@ static size_t write_column(struct call *call, const struct pipeline_column *colu
     ++*value_count;
     if (value.kind == DATUM_MISSING) return 0;
     if (value.kind == DATUM_FIELDS) {
-        size_t count = write_elements(call, value) / 2;
+        size_t count = write_elements(call, column, value) / 2;
         *value_count += count;
         return count;
     }
     reply_bytes(call, column->name);
     if (value.kind == DATUM_LIST) {
         struct output_mark mark = resp_begin(call->writer);
-        size_t count = write_elements(call, value);
+        size_t count = write_elements(call, column, value);
         resp_end_array(call->writer, mark, count);
         *value_count += count;
     } else if (value.kind == DATUM_NULL) {
         reply_null(call);
     } else {
-        write_scalar(call, value);
+        write_scalar(call, column, value);
     }
     return 1;
 }

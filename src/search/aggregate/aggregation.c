@@ -85,6 +85,7 @@ struct aggregation *aggregation_create(const struct search_definition *definitio
     struct workspace *space = &aggregation->space;
     struct aggregate_pipeline *pipeline = &aggregation->pipeline;
     *space = (struct workspace){ .quota = options->quota, .hash_key = options->hash_key };
+    space->has_older_member = options->has_older_member;
     aggregation->loose_arena.space = space;
     prng_init(&aggregation->prng, options->seed);
     *request =

@@ -170,8 +170,7 @@ bool collector_add(struct collector *collector, const struct datum *values, stru
     }
     collector->order.size = 0;
     for (size_t i = 0; i < step->key_count; i++)
-        datum_write_order(space, values[step->keys[i].slot], step->keys[i].is_descending,
-                          &collector->order);
+        datum_write_order(space, values, step->keys[i], &collector->order);
     workspace_append(space, &collector->order, order);
     return workspace_spend(space, order.size) &&
            records_admit(&collector->records, kept_count_max(step),
@@ -361,6 +360,22 @@ size_t collector_row_count(const struct collector *collector)
     return collector->records.count - MIN(collector->step->offset, collector->records.count);
 }
 
+/* Groups whose folded keys are equal go by their spellings, so that each order is unique. */
+static struct bytes order_of_group(struct collector *collector, const struct datum *values)
+{
+    const struct pipeline_step *step = collector->step;
+    collector->order.size = 0;
+    for (uint32_t i = 0; i < step->key_count; i++) {
+        struct row_key key = { .slot = i, .is_folded = step->keys[i].is_folded };
+        datum_write_order(collector->space, values, key, &collector->order);
+    }
+    for (uint32_t i = 0; i < step->key_count; i++)
+        if (step->keys[i].is_folded)
+            datum_write_order(collector->space, values, (struct row_key){ .slot = i },
+                              &collector->order);
+    return buffer_bytes(&collector->order);
+}
+
 /* What another node has garbled becomes missing values. */
 struct bytes collector_row_at(struct collector *collector, size_t index, struct datum *values)
 {
@@ -376,8 +391,5 @@ struct bytes collector_row_at(struct collector *collector, size_t index, struct 
     for (size_t i = 0; i < step->reducer_count; i++)
         values[step->key_count + i] =
             reducer_result(&step->reducers[i], &states_of(record)[i], space);
-    collector->order.size = 0;
-    for (size_t i = 0; i < step->key_count; i++)
-        datum_write_order(space, values[i], false, &collector->order);
-    return buffer_bytes(&collector->order);
+    return order_of_group(collector, values);
 }

@@ -1,11 +1,14 @@
 /* Converting and encoding the values of an aggregation. */
 #include "search/aggregate/datum.h"
 
+#include "base/ensure.h"
+#include "search/words.h"
 #include <math.h>
-#include <stdio.h>
 
 #define SIZE_SIZE 4
-#define SIGN_BIT  ((uint64_t)1 << 63)
+/* In the plain encoding, this is the kind of a number with a remainder. */
+#define KIND_LARGE_INTEGER (DATUM_FIELDS + 1)
+#define COMPUTED_DIGITS    12
 
 /* The first byte of an order. That of a number or text is inverted with the rest if descending. */
 enum { ORDER_NUMBER = 0x40, ORDER_TEXT = 0x41, ORDER_NAN = 0xfe, ORDER_NONE = 0xff };
@@ -24,33 +27,23 @@ static uint64_t get_integer(const char *bytes, size_t size)
     return integer;
 }
 
-/* Both zeros get the same bytes, and so do all NaNs, or they would form groups of their own. */
-void datum_pack_number(double number, char bytes[DATUM_NUMBER_SIZE])
+struct datum datum_unpack_number(struct bytes packed)
 {
-    uint64_t bits;
-    number = isnan(number) ? NAN : number + 0.0;
-    memcpy(&bits, &number, sizeof(bits));
-    put_integer(bits & SIGN_BIT ? ~bits : bits | SIGN_BIT, DATUM_NUMBER_SIZE, bytes);
-}
-
-double datum_unpack_number(const char bytes[DATUM_NUMBER_SIZE])
-{
-    uint64_t bits = get_integer(bytes, DATUM_NUMBER_SIZE);
-    bits = bits & SIGN_BIT ? bits & ~SIGN_BIT : ~bits;
-    double number;
-    memcpy(&number, &bits, sizeof(number));
-    return number;
+    if (packed.size == NUMERIC_PACKED_SIZE) return datum_exact(numeric_unpack(packed.data));
+    ensure(packed.size == NUMERIC_REAL_SIZE);
+    return datum_number(numeric_real_of_key(get_integer(packed.data, NUMERIC_REAL_SIZE)));
 }
 
 /* ---- The plain encoding ---- */
 
 void datum_write(struct workspace *space, struct datum datum, struct buffer *into)
 {
-    char head[1 + DATUM_NUMBER_SIZE] = { (char)datum.kind };
+    char head[1 + NUMERIC_PACKED_SIZE] = { (char)datum.kind };
     size_t size = 1;
     if (datum.kind == DATUM_NUMBER) {
-        datum_pack_number(datum.number, head + 1);
-        size += DATUM_NUMBER_SIZE;
+        numeric_pack(datum_numeric(datum), head + 1);
+        size += datum.remainder == 0 ? NUMERIC_REAL_SIZE : datum_packed_size(space);
+        if (size == sizeof(head)) head[0] = KIND_LARGE_INTEGER;
     } else if (datum.kind >= DATUM_TEXT) {
         put_integer(datum.bytes.size, SIZE_SIZE, head + 1);
         size += SIZE_SIZE;
@@ -62,13 +55,14 @@ void datum_write(struct workspace *space, struct datum datum, struct buffer *int
 /* It does not look into a list. */
 static bool read_outside(struct bytes *rest, struct datum *datum)
 {
-    if (rest->size == 0 || (uint8_t)rest->data[0] > DATUM_FIELDS) return false;
-    *datum = (struct datum){ .kind = (enum datum_kind)rest->data[0] };
+    if (rest->size == 0 || (uint8_t)rest->data[0] > KIND_LARGE_INTEGER) return false;
+    bool is_large = rest->data[0] == KIND_LARGE_INTEGER;
+    *datum = (struct datum){ .kind = is_large ? DATUM_NUMBER : (enum datum_kind)rest->data[0] };
     size_t size = 1;
     if (datum->kind == DATUM_NUMBER) {
-        size += DATUM_NUMBER_SIZE;
+        size += is_large ? NUMERIC_PACKED_SIZE : NUMERIC_REAL_SIZE;
         if (rest->size < size) return false;
-        datum->number = datum_unpack_number(rest->data + 1);
+        *datum = datum_unpack_number(bytes_of(rest->data + 1, size - 1));
     } else if (datum->kind >= DATUM_TEXT) {
         size += SIZE_SIZE;
         if (rest->size < size) return false;
@@ -112,19 +106,20 @@ struct datum datum_first(struct datum datum)
     return datum_next(&datum, &first) ? first : (struct datum){ 0 };
 }
 
-bool datum_to_number(struct datum datum, double *number)
+bool datum_to_number(struct datum datum, struct numeric *number)
 {
-    *number = datum.number;
+    *number = datum_numeric(datum);
     return datum.kind == DATUM_NUMBER ||
-           (datum.kind == DATUM_TEXT && number_parse_double(datum.bytes, number));
+           (datum.kind == DATUM_TEXT && numeric_parse(datum.bytes, number));
 }
 
-struct bytes datum_print_number(double number, char text[NUMBER_DOUBLE_MAX])
+struct bytes datum_print_number(struct datum datum, bool is_stored, char text[NUMBER_DOUBLE_MAX])
 {
-    if (isnan(number)) return BYTES("nan");
-    if (fabs(number) < 0x1p63 && number == trunc(number))
-        return bytes_of(text, number_print((int64_t)number, text));
-    return bytes_of(text, (size_t)snprintf(text, NUMBER_DOUBLE_MAX, "%.12g", number));
+    ensure(datum.kind == DATUM_NUMBER);
+    struct bytes printed = numeric_print(datum_numeric(datum), COMPUTED_DIGITS, text);
+    double read;
+    if (!is_stored || !number_parse_double(printed, &read) || read == datum.number) return printed;
+    return bytes_of(text, number_print_double(datum.number, text));
 }
 
 /* ---- The order ---- */
@@ -142,23 +137,29 @@ static size_t escape(struct bytes text, char *into)
     return size;
 }
 
-void datum_write_order(struct workspace *space, struct datum datum, bool is_descending,
+void datum_write_order(struct workspace *space, const struct datum *values, struct row_key key,
                        struct buffer *into)
 {
-    datum = datum_first(datum);
-    char *room = workspace_reserve(space, into, 1 + DATUM_NUMBER_SIZE + 2 * datum.bytes.size);
-    if (room == NULL || !workspace_spend(space, 2 * datum.bytes.size)) return;
+    struct datum datum = datum_first(values[key.slot]);
+    if (!workspace_spend(space, 2 * datum.bytes.size)) return;
+    if (key.is_folded && datum.kind == DATUM_TEXT) {
+        buffer_clear(&space->folded);
+        words_append_lower(datum.bytes, &space->folded);
+        datum.bytes = buffer_bytes(&space->folded);
+    }
+    char *room = workspace_reserve(space, into, 1 + NUMERIC_PACKED_SIZE + 2 * datum.bytes.size);
+    if (room == NULL) return;
     if (!datum_exists(datum) || isnan(datum.number)) {
         room[0] = (char)(datum_exists(datum) ? ORDER_NAN : ORDER_NONE);
         into->size++;
         return;
     }
-    size_t size = 1 + DATUM_NUMBER_SIZE;
+    size_t size = 1 + datum_packed_size(space);
     room[0] = datum.kind == DATUM_NUMBER ? ORDER_NUMBER : ORDER_TEXT;
     if (datum.kind == DATUM_NUMBER)
-        datum_pack_number(datum.number, room + 1);
+        numeric_pack(datum_numeric(datum), room + 1);
     else
         size = 1 + escape(datum.bytes, room + 1);
-    for (size_t i = 0; is_descending && i < size; i++) room[i] = (char)~room[i];
+    for (size_t i = 0; key.is_descending && i < size; i++) room[i] = (char)~room[i];
     into->size += size;
 }

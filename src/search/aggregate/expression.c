@@ -180,9 +180,9 @@ static bool parse_word(struct expression_parser *parser)
 {
     size_t start = parser->at;
     struct bytes word = take_word(parser);
-    double number;
+    struct numeric number;
     if (word.size == 0) return fail_syntax(parser);
-    if (number_parse_double(word, &number)) return emit_constant(parser, datum_number(number));
+    if (numeric_parse(word, &number)) return emit_constant(parser, datum_exact(number));
     if (bytes_is_word(word, "NULL"))
         return emit_constant(parser, (struct datum){ .kind = DATUM_NULL });
     if (takes(parser, "(")) return parse_call(parser, word);

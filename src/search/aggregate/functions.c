@@ -45,7 +45,7 @@ static void append(const struct function_call *call, struct bytes text)
 
 static struct bytes text_of(struct datum datum, char digits[NUMBER_DOUBLE_MAX])
 {
-    return datum.kind == DATUM_NUMBER ? datum_print_number(datum.number, digits) : datum.bytes;
+    return datum.kind == DATUM_NUMBER ? datum_print_number(datum, false, digits) : datum.bytes;
 }
 
 /* ---- Numbers and truth ---- */
@@ -55,19 +55,75 @@ static struct datum run_math(const struct function_call *call)
     return datum_number(call->function->math(call->arguments[0].number));
 }
 
-/* A sign before an operand has only that one argument. */
+static struct datum run_abs(const struct function_call *call)
+{
+    struct datum number = call->arguments[0];
+    if (!(number.number < 0)) return number;
+    return datum_exact((struct numeric){ -number.number, -number.remainder });
+}
+
+/* A number with a remainder is whole. */
+static struct datum run_rounding(const struct function_call *call)
+{
+    return call->arguments[0].remainder != 0 ? call->arguments[0] : run_math(call);
+}
+
+/* By squaring, so a large exponent takes few steps. False: the power overflows. */
+static bool raise_integer(__int128 base, __int128 exponent, __int128 *power)
+{
+    for (*power = 1; exponent > 0; exponent /= 2) {
+        if (exponent % 2 == 1 && __builtin_mul_overflow(*power, base, power)) return false;
+        if (exponent > 1 && __builtin_mul_overflow(base, base, &base)) return false;
+    }
+    return true;
+}
+
+/* False: the result is no integer, or a far too large one. */
+static bool compute_integer(char sign, __int128 a, __int128 b, __int128 *result)
+{
+    switch (sign) {
+    case '+': *result = a + b; return true;
+    case '-': *result = a - b; return true;
+    case '*': return !__builtin_mul_overflow(a, b, result);
+    case '^': return b >= 0 && raise_integer(a, b, result);
+    default:
+        if (b == 0) return false;
+        *result = sign == '/' ? a / b : a % b;
+        return sign == '%' || a % b == 0;
+    }
+}
+
+static double compute_real(char sign, double a, double b)
+{
+    switch (sign) {
+    case '+': return a + b;
+    case '-': return a - b;
+    case '*': return a * b;
+    case '/': return a / b;
+    case '%': return fmod(a, b);
+    default: return pow(a, b);
+    }
+}
+
+/* A sign before an operand has only that one argument. Doubles are faster, and are exact for
+ * integers unless an operand or the result is large. */
 static struct datum run_arithmetic(const struct function_call *call)
 {
-    double a = call->count == 2 ? call->arguments[0].number : 0;
-    double b = call->arguments[call->count - 1].number;
-    switch (call->function->name[0]) {
-    case '+': return datum_number(a + b);
-    case '-': return datum_number(a - b);
-    case '*': return datum_number(a * b);
-    case '/': return datum_number(a / b);
-    case '%': return datum_number(fmod(a, b));
-    default: return datum_number(pow(a, b));
-    }
+    struct numeric a = call->count == 2 ? datum_numeric(call->arguments[0]) : numeric_of_double(0);
+    struct numeric b = datum_numeric(call->arguments[call->count - 1]);
+    char sign = call->function->name[0];
+    double real = compute_real(sign, a.real, b.real);
+    bool is_large = fabs(a.real) >= 0x1p53 || fabs(b.real) >= 0x1p53 || fabs(real) >= 0x1p53;
+    __int128 left, right, result = 0;
+    if (is_large && numeric_to_integer(a, &left) && numeric_to_integer(b, &right) &&
+        compute_integer(sign, left, right, &result))
+        return datum_exact(numeric_of_integer(result));
+    return datum_number(real);
+}
+
+static int outcome_of(int order)
+{
+    return order < 0 ? IS_LESS : order > 0 ? IS_GREATER : IS_EQUAL;
 }
 
 /* A text is compared with a number as a number if it is one, and otherwise both are texts. */
@@ -75,13 +131,12 @@ static int compare(struct datum a, struct datum b)
 {
     if (!datum_exists(a) || !datum_exists(b))
         return datum_exists(a) == datum_exists(b) ? IS_EQUAL : IS_UNORDERED;
-    double x, y;
+    struct numeric x, y;
     bool has_number = a.kind == DATUM_NUMBER || b.kind == DATUM_NUMBER;
     if (has_number && datum_to_number(a, &x) && datum_to_number(b, &y))
-        return x < y ? IS_LESS : x > y ? IS_GREATER : x == y ? IS_EQUAL : IS_UNORDERED;
+        return isunordered(x.real, y.real) ? IS_UNORDERED : outcome_of(numeric_compare(x, y));
     char digits[2][NUMBER_DOUBLE_MAX];
-    int order = bytes_compare(text_of(a, digits[0]), text_of(b, digits[1]));
-    return order < 0 ? IS_LESS : order > 0 ? IS_GREATER : IS_EQUAL;
+    return outcome_of(bytes_compare(text_of(a, digits[0]), text_of(b, digits[1])));
 }
 
 static struct datum run_comparison(const struct function_call *call)
@@ -154,7 +209,7 @@ static struct datum run_contains(const struct function_call *call)
     return datum_number((double)count);
 }
 
-/* A negative offset counts from the end. A length of -1 takes the rest, -2 a byte less, and so on.
+/* A negative offset counts from the end. A negative length leaves out so many bytes at the end.
  * fmax and fmin also turn NaN into a place within the text. */
 static struct datum run_substr(const struct function_call *call)
 {
@@ -162,7 +217,9 @@ static struct datum run_substr(const struct function_call *call)
     double size = (double)text.size;
     double offset = trunc(call->arguments[1].number), length = trunc(call->arguments[2].number);
     offset = fmin(fmax(offset < 0 ? size + offset : offset, 0), size);
-    length = fmin(fmax(length < 0 ? size - offset + length + 1 : length, 0), size - offset);
+    /* Only for 0.6: it leaves out one byte less. */
+    double rest = size - offset + call->space->has_older_member;
+    length = fmin(fmax(length < 0 ? rest + length : length, 0), size - offset);
     if (length == 0) return datum_text(BYTES_EMPTY);
     return datum_text(bytes_of(text.data + (size_t)offset, (size_t)length));
 }
@@ -267,8 +324,12 @@ static bool take_point(const struct function_call *call, size_t *at, struct geo_
 {
     if (*at == call->count) return false;
     struct datum first = call->arguments[(*at)++];
-    if (datum_to_number(first, &point->longitude))
-        return *at < call->count && datum_to_number(call->arguments[(*at)++], &point->latitude);
+    struct numeric x, y;
+    if (datum_to_number(first, &x)) {
+        if (*at == call->count || !datum_to_number(call->arguments[(*at)++], &y)) return false;
+        *point = (struct geo_point){ .longitude = x.real, .latitude = y.real };
+        return true;
+    }
     ptrdiff_t end = bytes_index_of(first.bytes, ',');
     if (end < 0) end = bytes_index_of(first.bytes, ' ');
     if (end < 0) return false;
@@ -310,9 +371,9 @@ static const struct datum_function functions[] = {
     { "case",        "v",   3, 3,        .run = run_case },
     { "to_number",   "n",   1, 1,        .run = run_conversion },
     { "to_str",      "t",   1, 1,        .run = run_conversion },
-    { "abs",         "n",   1, 1,        .run = run_math, .math = fabs },
-    { "ceil",        "n",   1, 1,        .run = run_math, .math = ceil },
-    { "floor",       "n",   1, 1,        .run = run_math, .math = floor },
+    { "abs",         "n",   1, 1,        .run = run_abs },
+    { "ceil",        "n",   1, 1,        .run = run_rounding, .math = ceil },
+    { "floor",       "n",   1, 1,        .run = run_rounding, .math = floor },
     { "sqrt",        "n",   1, 1,        .run = run_math, .math = sqrt },
     { "exp",         "n",   1, 1,        .run = run_math, .math = exp },
     { "log",         "n",   1, 1,        .run = run_math, .math = log },
@@ -360,14 +421,14 @@ static bool convert(struct datum *argument, char type, struct workspace *space)
     if (type == 'v') return true;
     *argument = datum_first(*argument);
     char digits[NUMBER_DOUBLE_MAX];
-    double number;
+    struct numeric number;
     if (type == 't' && argument->kind == DATUM_NUMBER)
         *argument = datum_text(workspace_keep(space, text_of(*argument, digits)));
     if (type != 'n' || argument->kind != DATUM_TEXT) return datum_exists(*argument);
     if (!datum_to_number(*argument, &number))
         return workspace_fail(space, "Could not convert value to a number: `%s`",
                               search_shown(argument->bytes).text);
-    *argument = datum_number(number);
+    *argument = datum_exact(number);
     return true;
 }
 

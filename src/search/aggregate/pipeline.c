@@ -26,10 +26,11 @@ struct pipeline_reader {
     uint32_t slot_count; /* since the last GROUPBY */
     size_t first_step;   /* after the last GROUPBY */
     bool has_collected, has_grouped, has_all_fields;
-    /* Of the last SORTBY or LIMIT since the last GROUPBY: its place, or -1; whether it has no count
-     * of its own; and whether a FILTER has followed it. */
+    /* Of the last SORTBY or LIMIT since the last GROUPBY: its place, or -1; what has set its count;
+     * and whether a FILTER has followed it. */
     ptrdiff_t last_sort;
-    bool has_default_count, has_filtered;
+    enum { COUNTED_BY_DEFAULT, COUNTED_BY_MAX, COUNTED_BY_LIMIT } sort_count;
+    bool has_filtered;
 };
 
 /* Makes room for one more zeroed item. The capacity is the next power of two. */
@@ -49,6 +50,12 @@ static bool count_operations(struct pipeline_reader *reader, size_t count)
                           SEARCH_OPERATIONS_MAX);
 }
 
+/* Only for 0.6. */
+static bool has_older_member(const struct pipeline_reader *reader)
+{
+    return reader->pipeline->arena.space->has_older_member;
+}
+
 static struct bytes without_at(struct bytes name)
 {
     return bytes_starts_with(name, BYTES("@")) ? bytes_from(name, 1) : name;
@@ -64,6 +71,13 @@ static struct pipeline_column *find_column(const struct pipeline_reader *reader,
         if (bytes_equal(column->name, name) && !column->has_all_fields) return column;
     }
     return NULL;
+}
+
+static uint32_t add_slot(struct pipeline_reader *reader)
+{
+    struct aggregate_pipeline *pipeline = reader->pipeline;
+    pipeline->slot_count_max = MAX(pipeline->slot_count_max, reader->slot_count + 1);
+    return reader->slot_count++;
 }
 
 /* Gives the name a new slot. A name that has one already keeps its place in the reply. */
@@ -83,10 +97,36 @@ static struct pipeline_column *set_column(struct pipeline_reader *reader, struct
         column->name = row_arena_keep(&pipeline->arena, name);
         column->has_all_fields = has_all_fields;
     }
-    column->slot = reader->slot_count++;
-    column->load = -1;
-    pipeline->slot_count_max = MAX(pipeline->slot_count_max, reader->slot_count);
+    column->slot = add_slot(reader);
+    for (size_t form = 0; form < FORM_COUNT; form++) column->loads[form] = -1;
+    column->traits = (struct column_traits){ 0 };
     return column;
+}
+
+static ptrdiff_t append_load(struct aggregate_pipeline *pipeline, struct pipeline_load load)
+{
+    pipeline->loads = grow(pipeline->loads, pipeline->load_count, sizeof(load));
+    pipeline->loads[pipeline->load_count] = load;
+    return (ptrdiff_t)pipeline->load_count++;
+}
+
+/* NULL: the load is of no field of the index. */
+static const struct search_field *field_of(const struct pipeline_reader *reader,
+                                           const struct pipeline_load *load)
+{
+    bool has_field = load->kind >= LOAD_NUMBER && load->index >= 0;
+    return has_field ? &reader->definition->fields[load->index] : NULL;
+}
+
+static bool is_numeric(const struct search_field *field)
+{
+    return field != NULL && field->type == FIELD_NUMERIC;
+}
+
+static bool sorts_folded(const struct search_field *field)
+{
+    return field != NULL &&
+           (field->flags & (FIELD_SORTABLE | FIELD_UNF | FIELD_CASESENSITIVE)) == FIELD_SORTABLE;
 }
 
 static struct pipeline_column *add_load(struct pipeline_reader *reader, struct bytes name,
@@ -95,18 +135,44 @@ static struct pipeline_column *add_load(struct pipeline_reader *reader, struct b
     struct aggregate_pipeline *pipeline = reader->pipeline;
     struct pipeline_column *column = set_column(reader, name, load.kind == LOAD_ALL_FIELDS);
     if (column == NULL) return NULL;
-    column->load = (ptrdiff_t)pipeline->load_count;
     load.slot = column->slot;
     load.identifier = row_arena_keep(&pipeline->arena, load.identifier);
     if (load.kind == LOAD_PATH && load.index < 0 &&
         json_path_init(&load.path, load.identifier, JSON_SYNTAX_CURRENT) != JSON_OK)
         load.kind = LOAD_ABSENT;
-    pipeline->loads = grow(pipeline->loads, pipeline->load_count, sizeof(load));
-    pipeline->loads[pipeline->load_count++] = load;
+    column->traits.is_stored = load.kind >= LOAD_NUMBER;
+    column->traits.is_folded = sorts_folded(field_of(reader, &load));
+    if (has_older_member(reader)) {
+        /* Only for 0.6: a name has one slot, which has the form for expressions. */
+        load.form = FORM_OPERAND;
+        load.is_lowered = load.kind == LOAD_INDEXED && column->traits.is_folded;
+        if (is_numeric(field_of(reader, &load))) load.kind = LOAD_NUMBER;
+        column->traits.is_folded = false;
+    }
+    column->loads[FORM_SHOWN] = append_load(pipeline, load);
     return column;
 }
 
-/* Finds what RETURN would give for this identifier, except that a NUMERIC field is a number. */
+/* Returns the load that has a loaded column in this form, and adds it if there is none yet. */
+static struct pipeline_load *find_form(struct pipeline_reader *reader,
+                                       struct pipeline_column *column, enum load_form form)
+{
+    struct aggregate_pipeline *pipeline = reader->pipeline;
+    struct pipeline_load load = pipeline->loads[column->loads[FORM_SHOWN]];
+    bool is_number = is_numeric(field_of(reader, &load));
+    bool differs = is_number ? load.kind != LOAD_NUMBER : load.kind == LOAD_PATH;
+    if (!differs || has_older_member(reader)) form = FORM_SHOWN;
+    if (column->loads[form] < 0) {
+        if (is_number) load.kind = LOAD_NUMBER;
+        load.form = form;
+        load.slot = add_slot(reader);
+        load.borrows_path = true;
+        column->loads[form] = append_load(pipeline, load);
+    }
+    return &pipeline->loads[column->loads[form]];
+}
+
+/* Finds what RETURN would give for this identifier. */
 static struct pipeline_load resolve(const struct pipeline_reader *reader, struct bytes identifier)
 {
     const struct search_definition *definition = reader->definition;
@@ -119,7 +185,6 @@ static struct pipeline_load resolve(const struct pipeline_reader *reader, struct
                                   .identifier = identifier };
     if (load.index >= 0) {
         load.identifier = definition->fields[load.index].identifier;
-        if (definition->fields[load.index].type == FIELD_NUMERIC) load.kind = LOAD_NUMBER;
     } else if (bytes_equal(identifier, BYTES("__key"))) {
         load.kind = LOAD_KEY;
     } else if (bytes_equal(identifier, BYTES("__score")) && request->has_scores) {
@@ -138,30 +203,43 @@ static bool resolve_unloaded(const struct pipeline_reader *reader, struct bytes 
     if (reader->has_grouped) return false;
     if (load->kind < LOAD_INDEXED) return load->kind != LOAD_ABSENT;
     if (reader->has_all_fields && load->kind == LOAD_HASH_FIELD) return true;
-    if (load->index < 0) return false;
-    const struct search_field *field = &reader->definition->fields[load->index];
-    if (field->type == FIELD_VECTOR) return true;
-    load->kind = LOAD_INDEXED;
-    load->is_lowered =
-        (field->flags & (FIELD_SORTABLE | FIELD_UNF | FIELD_CASESENSITIVE)) == FIELD_SORTABLE;
+    const struct search_field *field = field_of(reader, load);
+    if (field == NULL) return false;
+    if (field->type != FIELD_VECTOR) load->kind = is_numeric(field) ? LOAD_NUMBER : LOAD_INDEXED;
     return true;
+}
+
+/* Finds the column that a step names, and the slot that has it in this form. */
+static const struct pipeline_column *use_column(struct pipeline_reader *reader, struct bytes name,
+                                                enum load_form form, uint32_t *slot)
+{
+    struct pipeline_column *column = find_column(reader, name);
+    struct pipeline_load unloaded;
+    if (column == NULL && !resolve_unloaded(reader, name, &unloaded)) {
+        arguments_fail(&reader->arguments, "Property `%s` not loaded nor in %s",
+                       search_shown(name).text, reader->has_grouped ? "pipeline" : "schema");
+        return NULL;
+    }
+    if (column == NULL && (column = add_load(reader, name, unloaded)) == NULL) return NULL;
+    *slot = column->slot;
+    if (column->loads[FORM_SHOWN] < 0) return column;
+    struct pipeline_load *load = find_form(reader, column, form);
+    load->time = MAX(load->time, reader->has_collected ? LOAD_LATE : LOAD_EARLY);
+    *slot = load->slot;
+    return column;
 }
 
 static bool find_slot(void *context, struct bytes name, uint32_t *slot)
 {
-    struct pipeline_reader *reader = context;
-    const struct pipeline_column *column = find_column(reader, name);
-    struct pipeline_load unloaded;
-    if (column == NULL && !resolve_unloaded(reader, name, &unloaded))
-        return arguments_fail(&reader->arguments, "Property `%s` not loaded nor in %s",
-                              search_shown(name).text, reader->has_grouped ? "pipeline" : "schema");
-    if (column == NULL && (column = add_load(reader, name, unloaded)) == NULL) return false;
-    if (column->load >= 0) {
-        struct pipeline_load *load = &reader->pipeline->loads[column->load];
-        load->time = MAX(load->time, reader->has_collected ? LOAD_LATE : LOAD_EARLY);
-    }
-    *slot = column->slot;
-    return true;
+    return use_column(context, name, FORM_OPERAND, slot) != NULL;
+}
+
+static bool find_key(struct pipeline_reader *reader, struct bytes name, enum load_form form,
+                     struct row_key *key)
+{
+    const struct pipeline_column *column = use_column(reader, name, form, &key->slot);
+    if (column != NULL) key->is_folded = column->traits.is_folded;
+    return column != NULL;
 }
 
 static bool read_load(struct pipeline_reader *reader)
@@ -260,8 +338,9 @@ static bool read_keys(struct pipeline_reader *reader, struct pipeline_step *step
         if (!bytes_starts_with(name, BYTES("@")))
             return arguments_fail(arguments, "Bad arguments for %s: `%s` does not begin with @",
                                   keyword, search_shown(name).text);
-        struct pipeline_key *key = &step->keys[step->key_count++];
-        if (!find_slot(reader, without_at(name), &key->slot)) return false;
+        struct row_key *key = &step->keys[step->key_count++];
+        enum load_form form = step->kind == PIPE_GROUP ? FORM_ELEMENTS : FORM_OPERAND;
+        if (!find_key(reader, without_at(name), form, key)) return false;
         if (step->kind == PIPE_GROUP || i + 1 == count) continue;
         key->is_descending = bytes_is_word((*list)[i + 1], "DESC");
         i += key->is_descending || bytes_is_word((*list)[i + 1], "ASC");
@@ -272,7 +351,7 @@ static bool read_keys(struct pipeline_reader *reader, struct pipeline_step *step
 static struct pipeline_step *add_sort(struct pipeline_reader *reader)
 {
     reader->last_sort = (ptrdiff_t)reader->pipeline->step_count;
-    reader->has_default_count = reader->has_filtered = false;
+    reader->has_filtered = false;
     return add_step(reader, PIPE_SORT);
 }
 
@@ -295,13 +374,21 @@ static bool read_sort(struct pipeline_reader *reader)
         !arguments_integer(&reader->arguments, "MAX", 0, ANY_COUNT, &max))
         return false;
     reader->has_collected = true;
-    reader->has_default_count = max == 0 && !has_page;
-    if (reader->has_default_count) step->end = DEFAULT_SORTED_COUNT;
-    if (max > 0) step->end = MIN(step->end, max);
+    if (!has_page) {
+        reader->sort_count = max > 0 ? COUNTED_BY_MAX : COUNTED_BY_DEFAULT;
+        if (max > 0) step->end = max;
+    }
+    if (has_older_member(reader)) {
+        /* Only for 0.6: MAX narrows a LIMIT, and the default holds before any step. */
+        if (reader->sort_count == COUNTED_BY_DEFAULT) step->end = DEFAULT_SORTED_COUNT;
+        if (max > 0) step->end = MIN(step->end, max);
+        if (max > 0) reader->sort_count = COUNTED_BY_LIMIT;
+    }
     return true;
 }
 
-/* A LIMIT narrows the SORTBY before it where it can, so that only the page's rows are kept. */
+/* A LIMIT narrows the SORTBY before it where it can, so that only the page's rows are kept. It then
+ * outranks MAX, which applications leave at the size of a page while they move the offset. */
 static bool read_limit(struct pipeline_reader *reader)
 {
     uint64_t offset, count;
@@ -310,30 +397,61 @@ static bool read_limit(struct pipeline_reader *reader)
         return false;
     struct pipeline_step *step =
         reader->last_sort < 0 ? NULL : &reader->pipeline->steps[reader->last_sort];
-    if (step != NULL && reader->has_default_count) step->end = ANY_COUNT;
+    bool is_outranked = reader->sort_count == COUNTED_BY_DEFAULT ||
+                        (reader->sort_count == COUNTED_BY_MAX && !reader->has_filtered);
+    if (step != NULL && is_outranked) step->end = ANY_COUNT;
     if (step == NULL || reader->has_filtered) step = add_sort(reader);
     step->offset = MIN(step->offset + offset, step->end);
     step->end = MIN(step->offset + count, step->end);
-    reader->has_default_count = false;
+    reader->sort_count = COUNTED_BY_LIMIT;
     reader->has_collected = true;
     return true;
 }
 
-static bool read_reducer(struct pipeline_reader *reader, struct pipeline_step *step)
+/* The columns that a GROUPBY makes, while the old ones are still needed. */
+struct group_columns {
+    struct pipeline_column *items; /* owned; the names may be borrowed from the arguments */
+    size_t count;
+};
+
+static void note_group_column(struct group_columns *columns, struct bytes name,
+                              struct column_traits traits)
+{
+    columns->items = grow(columns->items, columns->count, sizeof(*columns->items));
+    columns->items[columns->count++] = (struct pipeline_column){ .name = name, .traits = traits };
+}
+
+static bool read_reducer(struct pipeline_reader *reader, struct pipeline_step *step,
+                         struct group_columns *columns)
 {
     step->reducers = grow(step->reducers, step->reducer_count, sizeof(*step->reducers));
     struct reducer *reducer = &step->reducers[step->reducer_count++];
+    struct reducer_names names;
     if (!count_operations(reader, 1) ||
-        !reducer_read(reducer, &reader->arguments, &reader->scope, &reader->pipeline->arena))
+        !reducer_read(reducer, &reader->arguments, &reader->pipeline->arena, &names))
         return false;
-    return read_alias(&reader->arguments, &reducer->name);
+    struct column_traits traits = { 0 };
+    if (reducer->kind != REDUCE_COUNT) {
+        enum load_form form = reducer->kind == REDUCE_FIRST_VALUE ? FORM_OPERAND : FORM_ELEMENTS;
+        const struct pipeline_column *input = use_column(reader, names.value, form, &reducer->slot);
+        if (input == NULL) return false;
+        if (reducer_selects(reducer)) traits = input->traits;
+    }
+    if (reducer->has_order && !find_key(reader, names.order, FORM_OPERAND, &reducer->order))
+        return false;
+    if (!read_alias(&reader->arguments, &names.result)) return false;
+    note_group_column(columns, names.result, traits);
+    return true;
 }
 
-static bool add_group_column(struct pipeline_reader *reader, struct bytes name)
+static bool add_group_column(struct pipeline_reader *reader, const struct pipeline_column *noted)
 {
-    if (find_column(reader, name) == NULL) return set_column(reader, name, false) != NULL;
-    return arguments_fail(&reader->arguments, "Property `%s` specified more than once",
-                          search_shown(name).text);
+    if (find_column(reader, noted->name) != NULL)
+        return arguments_fail(&reader->arguments, "Property `%s` specified more than once",
+                              search_shown(noted->name).text);
+    struct pipeline_column *column = set_column(reader, noted->name, false);
+    if (column != NULL) column->traits = noted->traits;
+    return column != NULL;
 }
 
 static bool read_group(struct pipeline_reader *reader)
@@ -341,20 +459,23 @@ static bool read_group(struct pipeline_reader *reader)
     struct pipeline_step *step = add_step(reader, PIPE_GROUP);
     const struct bytes *names;
     if (!read_keys(reader, step, "GROUPBY", &names)) return false;
-    while (arguments_accept(&reader->arguments, "REDUCE"))
-        if (!read_reducer(reader, step)) return false;
+    struct group_columns columns = { 0 };
+    for (size_t i = 0; i < step->key_count; i++) {
+        struct bytes name = without_at(names[i]);
+        note_group_column(&columns, name, find_column(reader, name)->traits);
+    }
+    bool is_read = true;
+    while (is_read && arguments_accept(&reader->arguments, "REDUCE"))
+        is_read = read_reducer(reader, step, &columns);
 
     end_rows(reader);
     reader->has_collected = reader->has_grouped = true;
     reader->last_sort = -1;
     reader->pipeline->column_count = 0;
-    for (size_t i = 0; i < step->key_count; i++)
-        if (!add_group_column(reader, without_at(names[i]))) return false;
-    for (size_t i = 0; i < step->reducer_count; i++) {
-        if (!add_group_column(reader, step->reducers[i].name)) return false;
-        step->reducers[i].name = BYTES_EMPTY; /* it may be borrowed from the arguments */
-    }
-    return true;
+    for (size_t i = 0; is_read && i < columns.count; i++)
+        is_read = add_group_column(reader, &columns.items[i]);
+    memory_free(columns.items);
+    return is_read;
 }
 
 /* ---- Options ---- */
@@ -497,13 +618,17 @@ static void end_steps(struct pipeline_reader *reader)
 {
     struct aggregate_pipeline *pipeline = reader->pipeline;
     ptrdiff_t counting = reader->last_sort;
+    /* The default is the size of a reply's page, as in FT.SEARCH. It never hides rows from a step
+     * that selects or counts them, nor from a cursor. */
+    if (counting >= 0 && reader->sort_count == COUNTED_BY_DEFAULT && !reader->has_filtered &&
+        !pipeline->has_cursor)
+        pipeline->steps[counting].end = DEFAULT_SORTED_COUNT;
     if (counting < 0 || (size_t)counting + 1 < pipeline->step_count) add_sort(reader);
     pipeline->steps[counting < 0 ? reader->last_sort : counting].gives_total = true;
     end_rows(reader);
     for (size_t i = 0; i < pipeline->column_count; i++) {
-        if (pipeline->columns[i].load < 0) continue;
-        struct pipeline_load *load = &pipeline->loads[pipeline->columns[i].load];
-        load->time = MAX(load->time, LOAD_LATE);
+        ptrdiff_t shown = pipeline->columns[i].loads[FORM_SHOWN];
+        if (shown >= 0) pipeline->loads[shown].time = MAX(pipeline->loads[shown].time, LOAD_LATE);
     }
 }
 
@@ -531,7 +656,7 @@ static bool read_steps(struct pipeline_reader *reader, size_t size)
     /* Parsed paths take up to 32 bytes for each of theirs. */
     size_t bytes = (reader->definition->is_json ? 32 * size : size) +
                    reader->scope.operation_count * OPERATION_SIZE +
-                   (reader->item_count + pipeline->step_count) * ITEM_SIZE;
+                   (reader->item_count + pipeline->load_count + pipeline->step_count) * ITEM_SIZE;
     return workspace_take(pipeline->arena.space, bytes);
 }
 
@@ -577,7 +702,8 @@ struct search_request *aggregate_pipeline_init(struct aggregate_pipeline *pipeli
 
 void aggregate_pipeline_fini(struct aggregate_pipeline *pipeline)
 {
-    for (size_t i = 0; i < pipeline->load_count; i++) json_path_fini(&pipeline->loads[i].path);
+    for (size_t i = 0; i < pipeline->load_count; i++)
+        if (!pipeline->loads[i].borrows_path) json_path_fini(&pipeline->loads[i].path);
     for (size_t i = 0; i < pipeline->step_count; i++) {
         expression_destroy(pipeline->steps[i].expression);
         memory_free(pipeline->steps[i].reducers);

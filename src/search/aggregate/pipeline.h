@@ -26,30 +26,36 @@ enum load_kind {
 /* A value that only the result or a later step needs is not read for a row that is cut anyway. */
 enum load_time { LOAD_NEVER, LOAD_LATE, LOAD_EARLY };
 
+/* The reply shows a loaded value as RETURN does, which may be the text of a number, or only the
+ * first of several. So a step that needs another form of it gets a load and a slot of its own. */
+enum load_form {
+    FORM_SHOWN,
+    FORM_OPERAND,  /* for an expression or an order: a number is a number */
+    FORM_ELEMENTS, /* for groups and reducers: also, a path gives all its values */
+    FORM_COUNT,
+};
+
 struct pipeline_load {
     enum load_kind kind;
+    enum load_form form; /* LOAD_PATH */
     enum load_time time;
     uint32_t slot;
     ptrdiff_t index;         /* of the index's field, or into the request's `distances`; or -1 */
-    bool is_lowered;         /* LOAD_INDEXED */
+    bool is_lowered;         /* Only for 0.6: it groups a SORTABLE text in lower case */
     struct bytes identifier; /* LOAD_HASH_FIELD */
     struct json_path path;   /* LOAD_PATH without a field */
+    bool borrows_path;       /* from the load of which this is another form */
 };
 
 /* The last two kinds *collect*: they see all their rows before they pass any on. */
 enum pipeline_step_kind { PIPE_APPLY, PIPE_FILTER, PIPE_GROUP, PIPE_SORT };
-
-struct pipeline_key {
-    uint32_t slot;
-    bool is_descending;
-};
 
 struct pipeline_step {
     enum pipeline_step_kind kind;
     uint32_t slot_count;           /* of the rows that it gets */
     struct expression *expression; /* owned */
     uint32_t slot;                 /* that PIPE_APPLY sets */
-    struct pipeline_key *keys;
+    struct row_key *keys;
     size_t key_count;
     struct reducer *reducers; /* owned */
     size_t reducer_count;
@@ -58,11 +64,18 @@ struct pipeline_step {
     bool gives_total; /* the reply's total counts the rows that this step gets */
 };
 
+/* What a column keeps from its field, also through groups and the reducers that select values. */
+struct column_traits {
+    bool is_stored; /* its numbers are printed with all their digits */
+    bool is_folded; /* when it is sorted */
+};
+
 struct pipeline_column {
     struct bytes name;
     uint32_t slot;
-    ptrdiff_t load; /* that sets the slot, or -1 */
+    ptrdiff_t loads[FORM_COUNT]; /* the first sets the slot; -1: there is none */
     bool has_all_fields;
+    struct column_traits traits;
 };
 
 /* The arrays are owned, and all else lies in the arena. */

@@ -66,14 +66,14 @@ static const char *read_parameters(struct reducer *reducer, const struct bytes *
         return "the size must be from 0 to 1000";
     if (reducer->kind != REDUCE_FIRST_VALUE || count == 1) return NULL;
     reducer->has_order = true;
-    reducer->is_descending = count == 4 && bytes_is_word(list[3], "DESC");
-    bool has_direction = count == 3 || reducer->is_descending;
+    reducer->order.is_descending = count == 4 && bytes_is_word(list[3], "DESC");
+    bool has_direction = count == 3 || reducer->order.is_descending;
     if (count == 4) has_direction |= bytes_is_word(list[3], "ASC");
     return has_direction && bytes_is_word(list[1], "BY") ? NULL : "it takes BY name [ASC|DESC]";
 }
 
-bool reducer_read(struct reducer *reducer, struct arguments *arguments,
-                  struct expression_scope *scope, struct row_arena *arena)
+bool reducer_read(struct reducer *reducer, struct arguments *arguments, struct row_arena *arena,
+                  struct reducer_names *names)
 {
     struct bytes name;
     if (!arguments_text(arguments, "REDUCE", &name)) return false;
@@ -92,11 +92,10 @@ bool reducer_read(struct reducer *reducer, struct arguments *arguments,
     if (fault != NULL)
         return arguments_fail(arguments, "Bad arguments for %s: %s", search_shown(name).text,
                               fault);
-    reducer->name = default_name(row, list, count, arena);
-    if (count > 0 && !scope->find_slot(scope->context, without_at(list[0]), &reducer->slot))
-        return false;
-    return !reducer->has_order ||
-           scope->find_slot(scope->context, without_at(list[2]), &reducer->order_slot);
+    names->result = default_name(row, list, count, arena);
+    names->value = count > 0 ? without_at(list[0]) : BYTES_EMPTY;
+    names->order = reducer->has_order ? without_at(list[2]) : BYTES_EMPTY;
+    return true;
 }
 
 /* ---- Adding ---- */
@@ -113,7 +112,8 @@ void reducer_add_sums(const struct reducer *reducer, union reducer_state *state,
         return;
     }
     if (reducer->kind == REDUCE_MIN || reducer->kind == REDUCE_MAX) {
-        own->value = reducer->kind == REDUCE_MIN ? fmin(a, b) : fmax(a, b);
+        bool is_less = b < a || (b == a && sums.rest < own->rest);
+        if (is_less == (reducer->kind == REDUCE_MIN)) *own = sums;
     } else if (reducer->kind == REDUCE_STDDEV) {
         own->value += (b - a) * (sums.count / count);
         own->rest += sums.rest + (b - a) * (b - a) * (own->count * sums.count / count);
@@ -166,39 +166,41 @@ void reducer_add_record(const struct reducer *reducer, union reducer_state *stat
 {
     ensure(reducer_keeps_records(reducer));
     if (!workspace_spend(store->arena.space, bytes.size + order.size)) return;
+    size_t size = datum_packed_size(store->arena.space);
     if (is_distinct(reducer))
         add_distinct(state, store, order);
     else if (reducer->kind != REDUCE_QUANTILE)
         records_offer(&state->list, &store->arena, reducer->count_max, order, bytes);
-    else if (bytes.size >= DATUM_NUMBER_SIZE)
-        add_numbers(&state->list, &store->arena,
-                    bytes_of(bytes.data, bytes.size - bytes.size % DATUM_NUMBER_SIZE));
+    else if (bytes.size >= size)
+        add_numbers(&state->list, &store->arena, bytes_of(bytes.data, bytes.size / size * size));
 }
 
 /* A sample is the first values in a random order, so the samples of shards can be merged. */
 static void add_element(const struct reducer *reducer, union reducer_state *state,
                         struct reducer_store *store, struct datum element)
 {
-    char packed[DATUM_NUMBER_SIZE];
+    char packed[NUMERIC_PACKED_SIZE];
     if (reducer->kind > REDUCE_QUANTILE) {
         store->bytes.size = 0;
         datum_write(store->arena.space, element, &store->bytes);
         struct bytes value = buffer_bytes(&store->bytes), order = value;
         if (!is_distinct(reducer)) {
-            datum_pack_number(prng_unit(&store->prng), packed);
-            order = bytes_of(packed, sizeof(packed));
+            numeric_pack(numeric_of_double(prng_unit(&store->prng)), packed);
+            order = bytes_of(packed, NUMERIC_REAL_SIZE);
         }
         reducer_add_record(reducer, state, store, value, order);
         return;
     }
-    double number;
-    if (!datum_to_number(element, &number) || isnan(number)) return;
+    struct numeric number;
+    if (!datum_to_number(element, &number) || isnan(number.real)) return;
     if (reducer->kind != REDUCE_QUANTILE) {
-        reducer_add_sums(reducer, state, (struct reducer_sums){ .count = 1, .value = number });
+        double rest = reducer->kind == REDUCE_STDDEV ? 0 : number.remainder;
+        reducer_add_sums(reducer, state, (struct reducer_sums){ 1, number.real, rest });
         return;
     }
-    datum_pack_number(number, packed);
-    add_numbers(&state->list, &store->arena, bytes_of(packed, sizeof(packed)));
+    numeric_pack(number, packed);
+    add_numbers(&state->list, &store->arena,
+                bytes_of(packed, datum_packed_size(store->arena.space)));
 }
 
 static void add_first(const struct reducer *reducer, union reducer_state *state,
@@ -207,9 +209,7 @@ static void add_first(const struct reducer *reducer, union reducer_state *state,
     struct workspace *space = store->arena.space;
     if (!datum_exists(values[reducer->slot])) return;
     store->bytes.size = store->order.size = 0;
-    if (reducer->has_order)
-        datum_write_order(space, values[reducer->order_slot], reducer->is_descending,
-                          &store->order);
+    if (reducer->has_order) datum_write_order(space, values, reducer->order, &store->order);
     workspace_append(space, &store->order, order);
     datum_write(space, values[reducer->slot], &store->bytes);
     reducer_add_record(reducer, state, store, buffer_bytes(&store->bytes),
@@ -235,16 +235,16 @@ void reducer_add_row(const struct reducer *reducer, union reducer_state *state,
 /* ---- Quantiles: a radix selection, which finds one byte of the result in each pass ---- */
 
 struct quantile_search {
-    char found[DATUM_NUMBER_SIZE];
+    char found[NUMERIC_PACKED_SIZE];
     size_t found_size;
     size_t record_at;
     uint32_t rank; /* of the result, among the numbers that begin with what is found */
     uint32_t counts[256];
 };
 
-static void count_bytes(struct quantile_search *search, struct bytes numbers)
+static void count_bytes(struct quantile_search *search, struct bytes numbers, size_t size)
 {
-    for (const char *at = numbers.data; at < numbers.data + numbers.size; at += DATUM_NUMBER_SIZE)
+    for (const char *at = numbers.data; at < numbers.data + numbers.size; at += size)
         if (memcmp(at, search->found, search->found_size) == 0)
             search->counts[(uint8_t)at[search->found_size]]++;
 }
@@ -276,14 +276,15 @@ bool reducer_finish(const struct reducer *reducer, union reducer_state *state,
         store->search = row_arena_alloc(&store->arena, sizeof(*store->search));
     struct quantile_search *search = store->search;
     if (search == NULL) return false;
+    size_t size = datum_packed_size(store->arena.space);
     do {
         struct bytes numbers = record_bytes(state->list.records[search->record_at++]);
-        count_bytes(search, numbers);
+        count_bytes(search, numbers, size);
         *work -= 10 + (int64_t)numbers.size / 16;
         if (search->record_at == state->list.count) end_pass(search, reducer->share);
-    } while (*work > 0 && search->found_size < DATUM_NUMBER_SIZE);
-    if (search->found_size < DATUM_NUMBER_SIZE) return false;
-    state->quantile = datum_unpack_number(search->found);
+    } while (*work > 0 && search->found_size < size);
+    if (search->found_size < size) return false;
+    memcpy(state->list.records[0]->data, search->found, size);
     search->found_size = 0;
     return true;
 }
@@ -311,10 +312,37 @@ static struct datum first_of(const struct record_list *list)
     return datum_read(&rest, &first) ? first : (struct datum){ .kind = DATUM_NULL };
 }
 
-/* The rest of an infinite sum is NaN. */
-static double sum_of(struct reducer_sums sums)
+/* False: the sum has a fraction, or is too large to be exact. */
+static bool integer_of(struct reducer_sums sums, __int128 *integer)
 {
-    return isfinite(sums.value) ? sums.value + sums.rest : sums.value;
+    if (!(fabs(sums.value) < 0x1p100 && fabs(sums.rest) < 0x1p53)) return false;
+    if (sums.value != trunc(sums.value) || sums.rest != trunc(sums.rest)) return false;
+    *integer = (__int128)sums.value + (int64_t)sums.rest;
+    return true;
+}
+
+/* The rest of an infinite sum is NaN. */
+static struct datum sum_of(struct reducer_sums sums)
+{
+    __int128 integer;
+    if (integer_of(sums, &integer)) return datum_exact(numeric_of_integer(integer));
+    return datum_number(isfinite(sums.value) ? sums.value + sums.rest : sums.value);
+}
+
+static struct datum mean_of(struct reducer_sums sums)
+{
+    __int128 sum;
+    /* The count may come from another node. */
+    if (!(sums.count >= 1 && sums.count < 0x1p53)) return datum_number(NAN);
+    if (integer_of(sums, &sum) && sum % (int64_t)sums.count == 0)
+        return datum_exact(numeric_of_integer(sum / (int64_t)sums.count));
+    return datum_number(sum_of(sums).number / sums.count);
+}
+
+static struct datum quantile_of(const struct record_list *list, const struct workspace *space)
+{
+    if (list->count == 0) return datum_number(NAN);
+    return datum_unpack_number(bytes_of(list->records[0]->data, datum_packed_size(space)));
 }
 
 struct datum reducer_result(const struct reducer *reducer, const union reducer_state *state,
@@ -323,13 +351,13 @@ struct datum reducer_result(const struct reducer *reducer, const union reducer_s
     const struct reducer_sums *sums = &state->sums;
     switch (reducer->kind) {
     case REDUCE_COUNT: return datum_number(sums->count);
-    case REDUCE_SUM: return datum_number(sum_of(*sums));
-    case REDUCE_AVG: return datum_number(sums->count > 0 ? sum_of(*sums) / sums->count : NAN);
+    case REDUCE_SUM: return sum_of(*sums);
+    case REDUCE_AVG: return mean_of(*sums);
     case REDUCE_MIN:
-    case REDUCE_MAX: return datum_number(sums->count > 0 ? sums->value : NAN);
+    case REDUCE_MAX: return sums->count > 0 ? sum_of(*sums) : datum_number(NAN);
     case REDUCE_STDDEV:
         return datum_number(sums->count > 1 ? sqrt(sums->rest / (sums->count - 1)) : 0);
-    case REDUCE_QUANTILE: return datum_number(state->list.count > 0 ? state->quantile : NAN);
+    case REDUCE_QUANTILE: return quantile_of(&state->list, space);
     case REDUCE_COUNT_DISTINCT: return datum_number(state->list.count);
     case REDUCE_FIRST_VALUE: return first_of(&state->list);
     case REDUCE_TOLIST:

@@ -3,7 +3,7 @@
 #ifndef EIR_SEARCH_AGGREGATE_REDUCERS_H
 #define EIR_SEARCH_AGGREGATE_REDUCERS_H
 
-#include "search/aggregate/expression.h"
+#include "search/aggregate/datum.h"
 #include "search/aggregate/rows.h"
 
 struct arguments;
@@ -26,25 +26,38 @@ enum reducer_kind {
 
 struct reducer {
     enum reducer_kind kind;
-    struct bytes name; /* of its column, while the request is read */
     uint32_t slot;
-    double share;                  /* of QUANTILE */
-    uint64_t count_max;            /* of the values that FIRST_VALUE and RANDOM_SAMPLE keep */
-    bool has_order, is_descending; /* FIRST_VALUE's BY */
-    uint32_t order_slot;
+    double share;       /* of QUANTILE */
+    uint64_t count_max; /* of the values that FIRST_VALUE and RANDOM_SAMPLE keep */
+    bool has_order;     /* FIRST_VALUE's BY */
+    struct row_key order;
 };
 
-/* Reads what follows REDUCE, up to AS, and makes the default name. False: the error is set. */
-bool reducer_read(struct reducer *reducer, struct arguments *arguments,
-                  struct expression_scope *scope, struct row_arena *arena);
+/* The names of a reducer's columns. They are borrowed from the arguments, or lie in the arena. */
+struct reducer_names {
+    struct bytes result; /* by default */
+    struct bytes value;  /* but for COUNT */
+    struct bytes order;  /* with BY */
+};
+
+/* Reads what follows REDUCE, up to AS. The caller finds the slots. False: the error is set. */
+bool reducer_read(struct reducer *reducer, struct arguments *arguments, struct row_arena *arena,
+                  struct reducer_names *names);
+
+/* Whether its result is one or several of the values that it has read. */
+static inline bool reducer_selects(const struct reducer *reducer)
+{
+    return reducer->kind == REDUCE_MIN || reducer->kind == REDUCE_MAX ||
+           (reducer->kind >= REDUCE_QUANTILE && reducer->kind != REDUCE_COUNT_DISTINCT);
+}
 
 static inline bool reducer_keeps_records(const struct reducer *reducer)
 {
     return reducer->kind >= REDUCE_QUANTILE;
 }
 
-/* `value` is a sum, mean or extreme. `rest` is what rounding has taken from a sum, or the sum of
- * squared deviations. */
+/* `value` is a sum, mean or extreme. `rest` is what rounding has taken from a sum or an extreme, or
+ * the sum of squared deviations. Between them, the two hold a sum of integers exactly. */
 struct reducer_sums {
     double count, value, rest;
 };
@@ -52,10 +65,7 @@ struct reducer_sums {
 /* All zero is empty. It must not move. */
 union reducer_state {
     struct reducer_sums sums;
-    struct {
-        struct record_list list;
-        double quantile; /* once it is selected */
-    };
+    struct record_list list; /* a quantile, once it is selected, is the first number of these */
 };
 
 /* What all states of one GROUPBY share. */

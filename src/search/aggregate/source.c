@@ -148,30 +148,57 @@ static struct datum load_all_fields(struct row_source *source, const struct hash
     return keep_list(space, DATUM_FIELDS);
 }
 
-/* The text is that of RETURN. */
+/* Its text is that of RETURN, and lasts until the next use of the source's buffer. */
+static struct datum convert_json(struct row_source *source, const struct json_value *value,
+                                 enum load_form form)
+{
+    enum json_type type = json_value_type(value);
+    if (type == JSON_NULL) return (struct datum){ .kind = DATUM_NULL };
+    if (type == JSON_BOOLEAN) return datum_number(value->text[0] == 't');
+    if (type == JSON_NUMBER && form != FORM_SHOWN)
+        return datum_exact(numeric_of_json(json_value_text(value)));
+    buffer_clear(&source->text);
+    if (type == JSON_STRING)
+        json_string_decode(json_value_text(value), &source->text);
+    else
+        json_value_print(value, &source->text);
+    return datum_text(buffer_bytes(&source->text));
+}
+
+static void append_element(struct row_source *source, const struct json_value *value)
+{
+    if (!workspace_spend(source->space, value->size)) return;
+    struct datum element = convert_json(source, value, FORM_ELEMENTS);
+    if (datum_exists(element)) datum_write(source->space, element, &source->space->unfinished);
+}
+
+/* An array stands for its elements, as it does in a field of the index. */
+static struct datum list_matches(struct row_source *source, const struct json_values *matches)
+{
+    for (size_t i = 0; i < matches->count; i++) {
+        const struct json_value *match = &matches->items[i];
+        if (json_value_type(match) != JSON_ARRAY) {
+            append_element(source, match);
+            continue;
+        }
+        struct json_cursor cursor;
+        json_cursor_init(&cursor, match, 0);
+        for (struct json_value element;
+             !source->space->has_failed && json_cursor_next(&cursor, &element);)
+            append_element(source, &element);
+    }
+    return keep_list(source->space, DATUM_LIST);
+}
+
 static struct datum print_matches(struct row_source *source, const struct json_values *matches)
 {
-    const struct json_value *first = matches->items;
-    enum json_type type = json_value_type(first);
     struct buffer *text = &source->text;
     buffer_clear(text);
-    if (source->pipeline->has_all_matches) {
-        for (size_t i = 0; i < matches->count; i++) {
-            buffer_append_byte(text, i == 0 ? '[' : ',');
-            json_value_print(&matches->items[i], text);
-        }
-        buffer_append_byte(text, ']');
-    } else if (type == JSON_NULL) {
-        return (struct datum){ .kind = DATUM_NULL };
-    } else if (type == JSON_BOOLEAN) {
-        return datum_number(first->text[0] == 't');
-    } else if (type == JSON_NUMBER) {
-        return datum_number(json_numeric_of(json_value_text(first)).real);
-    } else if (type == JSON_STRING) {
-        json_string_decode(json_value_text(first), text);
-    } else {
-        json_value_print(first, text);
+    for (size_t i = 0; i < matches->count; i++) {
+        buffer_append_byte(text, i == 0 ? '[' : ',');
+        json_value_print(&matches->items[i], text);
     }
+    buffer_append_byte(text, ']');
     return datum_text(workspace_keep(source->space, buffer_bytes(text)));
 }
 
@@ -191,11 +218,34 @@ static struct datum load_path(struct row_source *source, const struct pipeline_l
     if (fault != JSON_OK) workspace_fail(space, "The JSON paths of LOAD take too much work");
     if (selection->matches.count == 0) return (struct datum){ 0 };
     /* The text is printed before it is kept, so there must be room for it first. */
-    size_t size =
-        source->pipeline->has_all_matches ? selection->size : selection->matches.items[0].size;
+    bool takes_all = source->pipeline->has_all_matches || load->form == FORM_ELEMENTS;
+    size_t size = takes_all ? selection->size : selection->matches.items[0].size;
     if (!workspace_spend(space, size) || !workspace_take(space, size)) return (struct datum){ 0 };
     workspace_give(space, size);
-    return print_matches(source, &selection->matches);
+    if (load->form == FORM_ELEMENTS) return list_matches(source, &selection->matches);
+    if (takes_all) return print_matches(source, &selection->matches);
+    struct datum first = convert_json(source, selection->matches.items, load->form);
+    first.bytes = workspace_keep(space, first.bytes);
+    return first;
+}
+
+/* A JSON field with several numbers gives a list. */
+static struct datum load_numbers(struct row_source *source, const struct search_doc *doc,
+                                 uint32_t field)
+{
+    struct workspace *space = source->space;
+    struct doc_numbers numbers = doc_numbers_of(doc);
+    struct numeric first = doc_numbers_next(&numbers, field);
+    if (isnan(first.real)) return (struct datum){ 0 };
+    /* Only for 0.6: it takes the first number of a JSON field too. */
+    if (!source->options.index->definition->is_json || space->has_older_member)
+        return datum_exact(first);
+    struct numeric next = doc_numbers_next(&numbers, field);
+    if (isnan(next.real)) return datum_exact(first);
+    datum_write(space, datum_exact(first), &space->unfinished);
+    for (; !isnan(next.real) && workspace_spend(space, 0); next = doc_numbers_next(&numbers, field))
+        datum_write(space, datum_exact(next), &space->unfinished);
+    return keep_list(space, DATUM_LIST);
 }
 
 static struct datum number_or_missing(double number)
@@ -225,7 +275,7 @@ static struct datum load_value(struct row_source *source, const struct pipeline_
     case LOAD_KEY: return datum_text(doc_key(row->doc));
     case LOAD_SCORE: return datum_number(row->score);
     case LOAD_DISTANCE: return load_distance(source, row, (size_t)load->index);
-    case LOAD_NUMBER: return number_or_missing(doc_first_number(row->doc, (uint32_t)load->index));
+    case LOAD_NUMBER: return load_numbers(source, row->doc, (uint32_t)load->index);
     case LOAD_INDEXED: return load_indexed(source, load, row->entry);
     case LOAD_HASH_FIELD: return load_hash_field(source, load, entry_value(row->entry));
     case LOAD_PATH: return load_path(source, load, entry_value(row->entry));

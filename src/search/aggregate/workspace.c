@@ -121,5 +121,6 @@ void workspace_fini(struct workspace *space)
     int64_t work = 0;
     workspace_end_row(space, &work);
     buffer_fini(&space->unfinished);
+    buffer_fini(&space->folded);
     workspace_give(space, space->bytes);
 }

@@ -20,11 +20,14 @@ struct workspace {
     struct memory_quota *quota; /* borrowed */
     size_t bytes;               /* its part of the quota's */
     struct hash_key hash_key;
+    /* Only for 0.6: a node of that release takes part, so slots, encodings and results are its. */
+    bool has_older_member;
     bool has_failed;
     struct search_error error;
     int64_t row_work;         /* since the last workspace_end_row */
     struct row_text *texts;   /* owned; what workspace_keep has kept for this row */
     struct buffer unfinished; /* for any text that is being built, until it is kept */
+    struct buffer folded;     /* one sort key; only the limit on a row's work bounds it */
 };
 
 /* Frees the workspace's own memory, and gives its whole part back to the quota. */

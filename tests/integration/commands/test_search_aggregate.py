@@ -37,7 +37,7 @@ class Aggregations(eirtest.TestCase):
 
     def test_counts_by_a_tag_show_its_values_as_they_are_written(self):
         for options, value, wanted in (
-                ("", "a", b"a"), ("", "A", b"A"), ("SORTABLE", "A", b"a"), ("", "", b""),
+                ("", "a", b"a"), ("", "A", b"A"), ("SORTABLE", "A", b"A"), ("", "", b""),
                 ("", "a,b", b"a,b"), ("", "a,", b"a,"), ("", "a ", b"a "), ("NOINDEX", "a", b"a"),
                 ("CASESENSITIVE SORTABLE", "A", b"A")):
             self.client.pipeline([("FLUSHALL",), ("FT.CREATE j SCHEMA g TAG " + options).split(),
@@ -49,11 +49,7 @@ class Aggregations(eirtest.TestCase):
             self.assertEqual(self.ask("FT.AGGREGATE j * LOAD 1 g GROUPBY 1 @g")[1],
                              [b"g", value.encode()])
 
-    def test_sortby_keeps_ten_rows_unless_a_limit_belongs_to_it(self):
-        for steps, count in (("SORTBY 1 @n", 10), ("SORTBY 1 @n APPLY 1 AS a LIMIT 0 20", 20),
-                             ("SORTBY 1 @n FILTER @n>3 LIMIT 0 20", 20),
-                             ("SORTBY 1 @n MAX 5 LIMIT 2 20", 3), ("SORTBY 1 @n MAX 0", 10)):
-            self.assertEqual(len(self.ask("FT.AGGREGATE i * " + steps)), 1 + count, steps)
+    def test_a_limit_just_before_sortby_counts_as_if_it_followed(self):
         self.assertEqual(self.ask("FT.AGGREGATE i * LIMIT 3 20 SORTBY 2 @t DESC"),
                          self.ask("FT.AGGREGATE i * SORTBY 2 @t DESC LIMIT 3 20"))
 
@@ -66,7 +62,7 @@ class Aggregations(eirtest.TestCase):
     def test_load_of_all_fields_has_each_name_once(self):
         self.client.call("HSET", "k:one", "g", "only", "n", "1.50", "other", 7)
         self.assertEqual(self.ask("FT.AGGREGATE i @g:{only} LOAD * APPLY @other+@n AS g"),
-                         [1, [b"other", b"7", b"n", b"1.5", b"g", b"8.5"]])
+                         [1, [b"other", b"7", b"n", b"1.50", b"g", b"8.5"]])
 
     def test_json_is_loaded_as_it_is_returned_and_its_arrays_are_grouped(self):
         self.ask("FT.CREATE j ON JSON SCHEMA $.tags AS tags TAG $.n AS n NUMERIC")
@@ -94,7 +90,8 @@ class Aggregations(eirtest.TestCase):
             "'10' > '9'": b"0", "@none + 1": None, "@none < 1": b"0", "@none != 1": b"1",
             "@none == NULL": b"1", "case(exists(@none), 1, 'no')": b"no",
             "upper('éa')": "ÉA".encode(), "contains('aaa', 'aa')": b"2",
-            "substr('abcde', -2, 9)": b"de", "substr('abcde', 1, -2)": b"bcd",
+            "substr('abcde', -2, 9)": b"de", "substr('two.two0', 2, -2)": b"o.tw",
+            "substr('abc', 0, -1)": b"ab", "substr('abc', 2, -5)": b"",
             r"concat('it\'s ', 2)": b"it's 2", "format('%s %s', @none, 1.5)": b"(null) 1.5",
             "split('a;[b];;', ';', '[]')": [b"a", b"b"], "strlen(split('ab,c'))": b"2",
             "geodistance('0,0', 0, 0)": b"0", "parsetime('2023-13-01', '%F')": None,
