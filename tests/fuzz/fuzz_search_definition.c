@@ -25,18 +25,17 @@ static void check_round_trip(const struct search_definition *definition)
 
 static void check_cutting(const struct search_definition *definition, struct bytes text)
 {
-    struct buffer word = { 0 }, lower = { 0 };
-    for (struct bytes rest = text; words_next(definition->language, &rest, &word);) {
-        buffer_clear(&lower);
-        words_append_lower(buffer_bytes(&word), &lower);
-        ensure(words_stem(definition->language, buffer_bytes(&lower)).size > 0);
-    }
+    struct word_cutter cutter;
+    word_cutter_init(&cutter, definition->language, text);
+    for (struct word word; word_cutter_next(&cutter, &word);)
+        ensure(words_stem(definition->language, word.accented).size > 0);
+    word_cutter_fini(&cutter);
+    struct buffer tag = { 0 };
     size_t count = 0;
     for (struct bytes rest = text;
-         words_next_tag(definition->fields[0].separator, false, &rest, &word);)
+         words_next_tag(definition->fields[0].separator, false, &rest, &tag);)
         ensure(count++ <= text.size);
-    buffer_fini(&word);
-    buffer_fini(&lower);
+    buffer_fini(&tag);
 }
 
 /* In the hash, each argument is a field whose value is the next one. */

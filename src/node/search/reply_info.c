@@ -181,7 +181,11 @@ static void put_definition(struct pairs *pairs, const struct search_definition *
         { 0, NULL },
     };
     reply_bytes(put(pairs, "index_name"), definition->name);
-    reply_flags(put(pairs, "index_options"), options, definition->flags);
+    struct call *call = put(pairs, "index_options");
+    struct output_mark mark = resp_begin(call->writer);
+    size_t count = reply_flag_words(call, options, definition->flags);
+    if (definition->words.keeps_accents) reply_simple(call, "KEEPACCENTS");
+    resp_end_array(call->writer, mark, count + definition->words.keeps_accents);
     reply_key_rules(put(pairs, "index_definition"), definition);
     reply_array(put(pairs, "attributes"), definition->field_count);
     for (size_t i = 0; i < definition->field_count; i++)
@@ -194,7 +198,7 @@ static void reply_stop_words(struct call *call, const struct language_options *w
     reply_array(call, words->stop_word_count);
     for (size_t i = 0; i < words->stop_word_count; i++) {
         buffer_clear(&lower);
-        words_append_lower(words->stop_words[i], &lower);
+        characters_append_lower(words->stop_words[i], &lower);
         reply_bytes(call, buffer_bytes(&lower));
     }
     buffer_fini(&lower);

@@ -319,7 +319,7 @@ static void write_field_sort_key(struct result_page *page, const struct entry *e
         buffer_clear(&page->text);
         buffer_append_byte(&page->text, '$');
         if ((field->flags & (FIELD_SORTABLE | FIELD_UNF)) == FIELD_SORTABLE)
-            words_append_lower(document->values[0].text, &page->text);
+            characters_append_sort_key(document->values[0].text, &page->text);
         else
             buffer_append(&page->text, document->values[0].text);
         reply_bytes(call, buffer_bytes(&page->text));

@@ -121,7 +121,7 @@ static struct sort_text *read_sort_text(struct search_scan *scan, struct bytes k
     *work -= (int64_t)value.size / 8;
     if ((flags & FIELD_SORTABLE) && !(flags & (FIELD_UNF | FIELD_CASESENSITIVE))) {
         buffer_clear(&scan->text);
-        words_append_lower(value, &scan->text);
+        characters_append_sort_key(value, &scan->text);
         value = buffer_bytes(&scan->text);
     }
     struct sort_text *text = memory_alloc(sizeof(*text) + value.size);

@@ -94,6 +94,37 @@ static bool find_idf(struct search_scores *scores, const struct score_clause *cl
     return true;
 }
 
+/* False: the work is used up. */
+static bool find_whole_word_idf(struct search_scores *scores, struct score_clause *word)
+{
+    const struct search_statistics *statistics = scores->plan.request->statistics;
+    double count = 0;
+    if (statistics != NULL) {
+        count = (double)statistics->doc_counts[word->node->term_number][TERM_TEXT];
+    } else if (word->whole_word != NULL) {
+        struct term_group whole = { &word->whole_word, 1, NULL };
+        if (!doc_frequency_step(&scores->frequency, &scores->plan.context, whole)) return false;
+        count = scores->frequency.result;
+    }
+    word->idf = count > 0 ? score_idf(&scores->formula, count) : 0;
+    return true;
+}
+
+/* False: the work is used up. */
+static inline bool find_term_idf(struct search_scores *scores, struct score_clause *term)
+{
+    struct score_clause *word = term->parent;
+    if (score_prefers_whole_word(&scores->formula, term->node)) {
+        if (isnan(word->idf) && !find_whole_word_idf(scores, word)) return false;
+        if (word->idf > 0) {
+            term->idf = word->idf;
+            return true;
+        }
+    }
+    struct term_group own = { &term->iterator->term.cursor.postings, 1, NULL };
+    return find_idf(scores, term, own, &term->idf);
+}
+
 /* A frequency is that in all fields, whichever the clause names. */
 static inline void count_occurrence(struct search_scores *scores, struct score_clause *term,
                                     uint64_t place)
@@ -122,7 +153,11 @@ static inline void count_occurrence(struct search_scores *scores, struct score_c
 static inline double share_of_term(struct search_scores *scores, struct score_clause *term)
 {
     const struct postings *postings = term->iterator->term.cursor.postings;
-    double share = score_term(&scores->formula, term->idf, term->sum, scores->size);
+    double share = term->parent->idf > 0
+                       ? score_whole_word(&scores->formula, term->idf,
+                                          postings == term->parent->whole_word, term->sum,
+                                          scores->size)
+                       : score_term(&scores->formula, term->idf, term->sum, scores->size);
     if (term->node->weight == 1) return share;
     bool is_stem = term->parent->stem != NULL &&
                    !bytes_equal(term_text(term_of_postings(postings)), term->node->text);
@@ -142,9 +177,7 @@ static enum iterator_answer ask_term(struct search_scores *scores, struct score_
         if (--*context->work <= 0) return ANSWER_OPEN;
     }
     bool has_share = term->found_count > 0 && term->is_own_term;
-    if (has_share && isnan(term->idf) &&
-        !find_idf(scores, term, (struct term_group){ &cursor->postings, 1, NULL }, &term->idf))
-        return ANSWER_OPEN;
+    if (has_share && isnan(term->idf) && !find_term_idf(scores, term)) return ANSWER_OPEN;
     term->next = cursor->posting.id;
     term->sum = has_share ? share_of_term(scores, term) : 0;
     return term->found_count > 0 ? ANSWER_YES : ANSWER_NO;

@@ -21,6 +21,16 @@ static enum score_kind kind_of(const struct query_node *node)
     }
 }
 
+static const struct postings *find_whole_word(struct search_plan *plan,
+                                              const struct query_node *node)
+{
+    if (node->kind != QUERY_WORD || node->match == MATCH_EXACT) return NULL;
+    const struct search_dictionary *words = &plan->context.index->words;
+    const struct search_term *term =
+        dictionary_find(words, dictionary_hash(words, node->text), node->text);
+    return term != NULL ? &term->postings : NULL;
+}
+
 static struct score_clause *create(struct search_plan *plan, enum score_kind kind,
                                    const struct query_node *node)
 {
@@ -28,6 +38,7 @@ static struct score_clause *create(struct search_plan *plan, enum score_kind kin
     *clause = (struct score_clause){
         .kind = kind, .node = node, .next_node = node->first_child, .idf = NAN
     };
+    if (kind == SCORE_TERMS) clause->whole_word = find_whole_word(plan, node);
     return clause;
 }
 

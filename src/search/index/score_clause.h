@@ -37,7 +37,10 @@ struct score_clause {
      */
     struct search_iterator *iterator;
     struct score_stem *stem; /* of SCORE_TERMS, or NULL */
-    double idf;              /* of a term; NaN until it is needed */
+    /* Of an affix or fuzzy term: those of its own text, or NULL. */
+    const struct postings *whole_word;
+    /* Of a term, or of a whole word, and then 0 if no shard has that. NaN until it is needed. */
+    double idf;
     uint64_t next;           /* no id below this matches, of those not yet asked for */
 
     /* The children of SCORE_TERMS and SCORE_ANY_OF are a heap by `next`. */

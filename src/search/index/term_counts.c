@@ -49,6 +49,9 @@ static bool count_node(struct term_counts *counts, int64_t *work)
 {
     if (counts->clause == NULL) counts->clause = score_clause_create(&counts->plan, counts->node);
     struct score_clause *clause = counts->clause;
+    if (counts->node->match != MATCH_EXACT)
+        return clause->whole_word == NULL ||
+               count_group(counts, (struct term_group){ &clause->whole_word, 1, NULL }, TERM_TEXT);
     if (!clause->is_planned) {
         /* With too many expansions, the query itself will fail. */
         enum plan_state state = score_clause_plan(&counts->plan, clause);
@@ -70,7 +73,7 @@ bool term_counts_step(struct term_counts *counts, int64_t *work)
 {
     counts->plan.context.work = work;
     while (counts->node != NULL) {
-        if (counts->node->match == MATCH_EXACT && !count_node(counts, work)) return false;
+        if (!count_node(counts, work)) return false;
         counts->node = counts->node->earlier_term;
         counts->clause = NULL;
         counts->child_at = 0;
