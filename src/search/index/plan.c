@@ -248,7 +248,8 @@ static enum plan_state add_proximity_operand(struct search_plan *plan, struct se
         if (++plan->expansion_count > SEARCH_EXPANSIONS_MAX) return PLAN_TOO_MANY_EXPANSIONS;
         if (proximity->group.open_child == NULL) {
             proximity->group.open_child = create(plan, ITERATOR_OR, NULL);
-            proximity->group.open_child->group.stops = create_stop_word_count(plan);
+            if (!all->node->proximity.counts_stop_words)
+                proximity->group.open_child->group.stops = create_stop_word_count(plan);
             add_child(plan, proximity, proximity->group.open_child);
         }
         struct search_iterator *term = create(plan, ITERATOR_TERM, NULL);

@@ -21,10 +21,10 @@ static bool is_one_of(int byte, const char *bytes)
     return byte > 0 && strchr(bytes, byte) != NULL;
 }
 
-/* These bytes always have a meaning. `$`, `=` and `'` have one only in some places. */
+/* These bytes always have a meaning. `$`, `=`, `'`, `<` and `>` have one only in some places. */
 static bool is_syntax(int byte)
 {
-    return is_one_of(byte, "()[]{}|-~*%@:;<>\"");
+    return is_one_of(byte, "()[]{}|-~*%@:;\"");
 }
 
 static bool is_word_byte(const struct search_language *language, int byte)
@@ -45,12 +45,27 @@ static bool is_escape(const struct lexer *lexer, size_t ahead)
     return lexer_peek(lexer, ahead) == '\\' && lexer_peek(lexer, ahead + 1) != LEXER_END;
 }
 
+/* Returns the size of the space above ASCII that begins `ahead`, or 0. It ends the reach of an
+ * operator as any space does. The analyzer finds all other separators inside a word's run. */
+static size_t wide_space_size(const struct lexer *lexer, size_t ahead)
+{
+    /* Unicode has spaces only behind these first bytes. */
+    int byte = lexer_peek(lexer, ahead);
+    if (byte != 0xc2 && (byte < 0xe1 || byte > 0xe3)) return 0;
+    struct sequence sequence;
+    size_t size =
+        characters_take_sequence(bytes_from(lexer->text, lexer->at + ahead), false, &sequence);
+    bool is_space =
+        sequence.count == 1 && characters_class_of(sequence.points[0]) == CHARACTER_SPACE;
+    return is_space ? size : 0;
+}
+
 /* Returns where the run of word bytes and escapes ends that begins `ahead`. */
 static size_t run_end(const struct lexer *lexer, const struct search_language *language,
                       size_t ahead)
 {
     for (;;) {
-        if (is_word_byte(language, lexer_peek(lexer, ahead)))
+        if (is_word_byte(language, lexer_peek(lexer, ahead)) && wide_space_size(lexer, ahead) == 0)
             ahead++;
         else if (is_escape(lexer, ahead))
             ahead += 2;
@@ -67,6 +82,7 @@ static size_t digits_end(const struct lexer *lexer, size_t ahead)
 
 static bool continues_word(const struct lexer *lexer, size_t ahead)
 {
+    if (wide_space_size(lexer, ahead) > 0) return false;
     return is_word_byte(lexer->language, lexer_peek(lexer, ahead)) || is_escape(lexer, ahead);
 }
 
@@ -90,6 +106,13 @@ bool lexer_is_word(const struct lexer *lexer, size_t ahead)
     return continues_word(lexer, ahead) || number_end(lexer, ahead) > 0;
 }
 
+bool lexer_is_missing(const struct lexer *lexer)
+{
+    size_t size = strlen("ismissing");
+    return lexer_peek(lexer, size) == '(' &&
+           bytes_is_word(bytes_of(lexer->text.data + lexer->at, size), "ismissing");
+}
+
 /* Returns the place of the quote that closes the next byte, or 0. */
 static size_t closing_quote(const struct lexer *lexer)
 {
@@ -105,7 +128,8 @@ static bool has_meaning(const struct lexer *lexer)
 {
     int byte = lexer_peek(lexer, 0);
     if (byte == LEXER_END || continues_word(lexer, 0) || is_syntax(byte)) return true;
-    if (byte == '$') return is_word_byte(NULL, lexer_peek(lexer, 1));
+    if (byte == '$')
+        return is_word_byte(NULL, lexer_peek(lexer, 1)) && wide_space_size(lexer, 1) == 0;
     if (byte == '=') return lexer_peek(lexer, 1) == '>';
     if (byte != '\'' || !lexer->has_single_quotes) return false;
     /* An apostrophe directly after a word opens no string. */
@@ -121,7 +145,7 @@ int lexer_skip_space(struct lexer *lexer)
 
 int lexer_skip(struct lexer *lexer)
 {
-    while (!has_meaning(lexer)) lexer->at++;
+    while (!has_meaning(lexer)) lexer->at += MAX(wide_space_size(lexer, 0), 1);
     return lexer_peek(lexer, 0);
 }
 
@@ -153,6 +177,15 @@ struct bytes lexer_name(struct lexer *lexer)
     return take(lexer, run_end(lexer, NULL, 0));
 }
 
+struct bytes lexer_field_name(struct lexer *lexer)
+{
+    size_t size = run_end(lexer, NULL, 0);
+    while (size > 0 && is_one_of(lexer_peek(lexer, size), ".-") &&
+           is_word_byte(NULL, lexer_peek(lexer, size + 1)))
+        size = run_end(lexer, NULL, size + 1);
+    return take(lexer, size);
+}
+
 struct bytes lexer_number(struct lexer *lexer)
 {
     size_t size = 0;
@@ -169,13 +202,13 @@ bool lexer_quoted(struct lexer *lexer, struct bytes *content)
     return true;
 }
 
-void lexer_unescape(struct bytes text, bool drops_all, struct buffer *into)
+void lexer_unescape(struct bytes text, struct buffer *into)
 {
     char *room = buffer_reserve(into, text.size + 1);
     size_t size = 0;
     for (size_t at = 0; at < text.size; at++) {
         if (text.data[at] == '\\' && at + 1 < text.size &&
-            (drops_all || !is_letter_or_digit((uint8_t)text.data[at + 1])))
+            !is_letter_or_digit((uint8_t)text.data[at + 1]))
             at++;
         room[size++] = text.data[at];
     }

@@ -27,18 +27,20 @@ int lexer_skip(struct lexer *lexer);
 bool lexer_accept(struct lexer *lexer, const char *literal);
 /* Whether a word begins at the byte that stands `ahead` after the next one. */
 bool lexer_is_word(const struct lexer *lexer, size_t ahead);
+bool lexer_is_missing(const struct lexer *lexer); /* whether `ismissing(` stands next */
 /* These return a piece with its backslashes, and an empty one if there is none. A word may be a
  * number with a minus, a fraction or an exponent. A name never has bare punctuation, but for `_`.
  */
 struct bytes lexer_word(struct lexer *lexer);
 struct bytes lexer_name(struct lexer *lexer);
+/* The name of a field may also have dots and hyphens inside. */
+struct bytes lexer_field_name(struct lexer *lexer);
 /* Takes all that could belong to a number, which may then turn out to be none. */
 struct bytes lexer_number(struct lexer *lexer);
 /* Takes a string in the quotes that stand next. False: there are none, or they are not closed. */
 bool lexer_quoted(struct lexer *lexer, struct bytes *content);
 
-/* Appends the text without the backslashes that stand before punctuation or white space. With
- * `drops_all`, those before any other byte go too, as they do when a text is indexed. */
-void lexer_unescape(struct bytes text, bool drops_all, struct buffer *into);
+/* Appends the text without the backslashes that stand before punctuation or white space. */
+void lexer_unescape(struct bytes text, struct buffer *into);
 
 #endif

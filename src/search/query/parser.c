@@ -42,6 +42,12 @@ void *parser_refuse(struct query_parser *parser, size_t offset, const char *feat
     return parser_fail(parser, offset, "Unsupported query: Eir does not have %s,", feature);
 }
 
+void *parser_fail_empty(struct query_parser *parser, size_t offset)
+{
+    return parser_fail(parser, offset,
+                       "Use `INDEXEMPTY` in field creation to query for the empty string");
+}
+
 bool parser_expect(struct query_parser *parser, const char *literal)
 {
     lexer_skip_space(&parser->lexer);
@@ -83,6 +89,12 @@ struct query_node *parser_node(struct query_parser *parser, enum query_kind kind
         parser->request->last_term = node;
     }
     return node;
+}
+
+struct query_node *parser_nothing(struct query_parser *parser, size_t offset, const char *lack)
+{
+    if (parser->negation_count == 0) return parser_node(parser, QUERY_NONE);
+    return parser_fail(parser, offset, "A negated clause has %s, and would exclude nothing,", lack);
 }
 
 void node_list_add(struct node_list *list, struct query_node *node)
@@ -132,19 +144,24 @@ bool parser_sort_parameters(struct query_parser *parser, struct bytes *duplicate
     return true;
 }
 
+const struct query_parameter *parser_find_parameter(const struct query_parser *parser,
+                                                    struct bytes name)
+{
+    if (parser->parameter_count == 0) return NULL;
+    struct query_parameter wanted = { .name = name };
+    return bsearch(&wanted, parser->parameters, parser->parameter_count, sizeof(wanted),
+                   compare_parameters);
+}
+
 bool parser_parameter(struct query_parser *parser, struct bytes *value)
 {
     *value = BYTES_EMPTY;
     if (!parser_expect(parser, "$")) return false;
     size_t offset = parser->lexer.at - 1;
-    struct query_parameter wanted = { .name = lexer_name(&parser->lexer) };
-    const struct query_parameter *found = NULL;
-    if (parser->parameter_count > 0) {
-        found = bsearch(&wanted, parser->parameters, parser->parameter_count, sizeof(wanted),
-                        compare_parameters);
-    }
+    struct bytes name = lexer_name(&parser->lexer);
+    const struct query_parameter *found = parser_find_parameter(parser, name);
     if (found == NULL) {
-        parser_fail(parser, offset, "No such parameter `%s`", search_shown(wanted.name).text);
+        parser_fail(parser, offset, "No such parameter `%s`", search_shown(name).text);
         return false;
     }
     parser->parameter_bytes += found->value.size;
@@ -160,29 +177,38 @@ bool parser_parameter(struct query_parser *parser, struct bytes *value)
 struct bytes parser_name(struct query_parser *parser)
 {
     buffer_clear(&parser->unescaped);
-    lexer_unescape(lexer_name(&parser->lexer), false, &parser->unescaped);
+    lexer_unescape(lexer_field_name(&parser->lexer), &parser->unescaped);
     if (parser->unescaped.size == 0) parser_fail_syntax(parser);
     return buffer_bytes(&parser->unescaped);
 }
 
-const struct search_field *parser_field(struct query_parser *parser, struct bytes name,
-                                        size_t offset, enum search_field_type type,
-                                        bool is_required)
+const struct search_field *query_find_field(const struct search_definition *definition,
+                                            struct bytes name, enum search_field_type type,
+                                            struct search_error *reason)
 {
-    ptrdiff_t index = search_definition_find_field(parser->definition, name);
-    const struct search_field *field = index >= 0 ? &parser->definition->fields[index] : NULL;
-    if (field != NULL && field->type == type) {
-        if (!(field->flags & FIELD_NOINDEX)) return field;
-        if (!is_required) return NULL;
-        return parser_fail(parser, offset, "Field `%s` has NOINDEX", search_shown(name).text);
+    ptrdiff_t index = search_definition_find_field(definition, name);
+    const struct search_field *field = index >= 0 ? &definition->fields[index] : NULL;
+    if (field == NULL) {
+        search_fail(reason, "Unknown field `%s`", search_shown(name).text);
+    } else if (field->type != type) {
+        search_fail(reason, "Expected a %s field, but `%s` is a %s field",
+                    search_field_type_name(type), search_shown(name).text,
+                    search_field_type_name(field->type));
+    } else if (field->flags & FIELD_NOINDEX) {
+        search_fail(reason, "The %s field `%s` has NOINDEX", search_field_type_name(type),
+                    search_shown(name).text);
+    } else {
+        return field;
     }
-    /* Libraries that name no dialect filter by fields that the schema lacks, and expect no rows. */
-    if (!is_required && parser->rules != RULES_DIALECT_2) return NULL;
-    if (field == NULL)
-        return parser_fail(parser, offset, "Unknown field `%s`", search_shown(name).text);
-    return parser_fail(parser, offset, "Expected a %s field, but `%s` is a %s field,",
-                       search_field_type_name(type), search_shown(name).text,
-                       search_field_type_name(field->type));
+    return NULL;
+}
+
+const struct search_field *parser_field(struct query_parser *parser, struct bytes name,
+                                        size_t offset, enum search_field_type type)
+{
+    struct search_error reason;
+    const struct search_field *field = query_find_field(parser->definition, name, type, &reason);
+    return field != NULL ? field : parser_fail(parser, offset, "%s", reason.text);
 }
 
 struct text_fields text_fields_select(struct text_fields fields, struct text_fields other,

@@ -1,5 +1,5 @@
 /* What the files that parse an FT.SEARCH share: request.c reads the options, query.c the operators,
- * and query_terms.c, query_numbers.c and query_vector.c the clauses. */
+ * and the other query_*.c the clauses. */
 #ifndef EIR_SEARCH_QUERY_PARSER_H
 #define EIR_SEARCH_QUERY_PARSER_H
 
@@ -7,10 +7,22 @@
 #include "search/query/lexer.h"
 #include "search/query/request.h"
 
+/* The operators that may lie above a clause. One pair of brackets can hold an OR of ANDs. */
+#define QUERY_TREE_DEPTH_MAX (2 * SEARCH_DEPTH_MAX)
+
+/* A query without DIALECT may use the forms of all dialects, unless the configuration chooses 1. */
 enum dialect_rules {
     RULES_DIALECT_1,
     RULES_DIALECT_2,
-    RULES_BOTH, /* the precedence of dialect 2, and the forms of both */
+    RULES_BOTH,     /* the configuration has chosen the precedence of dialect 2 */
+    RULES_UNCHOSEN, /* it has chosen none; query.c says what follows */
+};
+
+/* How operators bind at the parser's place. */
+enum operator_binding {
+    BINDING_DIALECT_1,
+    BINDING_DIALECT_2,
+    BINDING_WORDS, /* as in dialect 1, but only among the words behind a field */
 };
 
 struct query_parameter {
@@ -23,6 +35,27 @@ struct text_scope {
     bool is_named; /* by `@field:` */
 };
 
+enum term_form { TERM_BARE, TERM_QUOTED, TERM_PARAMETER };
+
+/* A term on TEXT fields as it is written, before it is cut into words. */
+struct text_term {
+    enum term_form form;
+    struct bytes text; /* borrowed */
+    enum term_match match;
+    uint8_t edit_count;
+    bool takes_any_word;
+    struct text_scope scope;
+    size_t offset;
+};
+
+/* All that is needed to build a term once more. */
+struct built_term {
+    struct text_term term;
+    struct query_node *node;
+    const struct query_node *earlier_term;
+    size_t earlier_node_count, node_count;
+};
+
 /* A function that returns a node returns NULL after a failure, which sets `has_failed`. It also
  * returns NULL for a clause that is dropped together with its operator, as a stop word is. */
 struct query_parser {
@@ -33,7 +66,14 @@ struct query_parser {
 
     struct lexer lexer;
     enum dialect_rules rules;
+    enum operator_binding binding;
+    bool may_be_ambiguous; /* dialect 1 might bind an operator otherwise */
     bool has_met_knn;
+    bool takes_any_word;    /* the latest attributes have `$operator: or` */
+    size_t negation_count;  /* around the parser's place */
+    size_t text_term_count; /* so far */
+    struct built_term last_term;
+    struct buffer levels;               /* owned; what has been read outside each open bracket */
     struct search_language *stemmer;    /* NULL with VERBATIM */
     struct query_parameter *parameters; /* owned, and sorted; their texts are borrowed */
     size_t parameter_count;
@@ -53,6 +93,7 @@ void *parser_fail(struct query_parser *parser, size_t offset, const char *format
     __attribute__((format(printf, 3, 4)));
 void *parser_fail_syntax(struct query_parser *parser);
 void *parser_refuse(struct query_parser *parser, size_t offset, const char *feature);
+void *parser_fail_empty(struct query_parser *parser, size_t offset); /* it needs INDEXEMPTY */
 /* Skips white space, and takes the literal or fails. */
 bool parser_expect(struct query_parser *parser, const char *literal);
 
@@ -61,6 +102,9 @@ void *parser_alloc_zero(struct query_parser *parser, size_t size);
 struct bytes parser_keep(struct query_parser *parser, struct bytes text);
 
 struct query_node *parser_node(struct query_parser *parser, enum query_kind kind);
+/* Returns the node of a clause that lacks something to seek. Its negation is a failure, since the
+ * index cannot tell which documents the client means to exclude. */
+struct query_node *parser_nothing(struct query_parser *parser, size_t offset, const char *lack);
 struct node_list {
     struct query_node *first, *last;
 };
@@ -74,14 +118,17 @@ struct query_node *parser_wrap(struct query_parser *parser, enum query_kind kind
 
 /* False: the parameters have this name twice. */
 bool parser_sort_parameters(struct query_parser *parser, struct bytes *duplicate);
+const struct query_parameter *parser_find_parameter(const struct query_parser *parser,
+                                                    struct bytes name);
 /* Takes the `$name` that stands next, and gives its value. */
 bool parser_parameter(struct query_parser *parser, struct bytes *value);
-/* Returns the field with this name if it has this type, and otherwise NULL. That is a failure if
- * `is_required`, and in dialect 2. */
+/* Both return the field with this name if it has this type and is indexed, and otherwise fail. */
+const struct search_field *query_find_field(const struct search_definition *definition,
+                                            struct bytes name, enum search_field_type type,
+                                            struct search_error *reason);
 const struct search_field *parser_field(struct query_parser *parser, struct bytes name,
-                                        size_t offset, enum search_field_type type,
-                                        bool is_required);
-/* Takes a name, and returns it unescaped until the next term is read. */
+                                        size_t offset, enum search_field_type type);
+/* Takes a field's name, and returns it unescaped until the next term is read. */
 struct bytes parser_name(struct query_parser *parser);
 
 static inline void text_fields_add(struct text_fields *fields, unsigned text_index)
@@ -94,18 +141,32 @@ struct text_fields text_fields_select(struct text_fields fields, struct text_fie
                                       bool is_in_other);
 bool text_fields_are_empty(struct text_fields fields);
 
-/* ---- query_terms.c. The field of a clause may be NULL, and the clause then matches nothing ----
- */
+static inline enum term_match term_match_of_stars(bool is_before, bool is_after)
+{
+    if (is_after) return is_before ? MATCH_INFIX : MATCH_PREFIX;
+    return is_before ? MATCH_SUFFIX : MATCH_EXACT;
+}
+
+/* ---- query_terms.c ---- */
 
 /* Whether a word, an affix, a quoted string or a parameter stands next. */
 bool query_term_follows(const struct query_parser *parser);
 struct query_node *query_parse_term(struct query_parser *parser);
 /* This begins at the first percent sign. */
 struct query_node *query_parse_fuzzy(struct query_parser *parser);
-/* This begins after the opening brace. */
-struct query_node *query_parse_tags(struct query_parser *parser, const struct search_field *field);
+/* Applies `$operator: or` to the node, which must be that of the parameter just before. */
+struct query_node *query_take_any_word(struct query_parser *parser, struct query_node *node,
+                                       size_t offset);
+/* Takes the `'...'` behind a `w`, with its backslashes, or the parameter in it. False: there is
+ * none. */
+bool query_read_pattern(struct query_parser *parser, struct bytes *pattern);
 /* Reads the value of SLOP, or of $slop. -1 stands for any distance. */
 bool query_slop_parse(struct bytes text, uint32_t *slop);
+
+/* ---- query_tags.c. Both begin behind `@field:` and white space ---- */
+
+bool query_tags_follow(const struct query_parser *parser);
+struct query_node *query_parse_tags(struct query_parser *parser, const struct search_field *field);
 
 /* ---- query_numbers.c ---- */
 
@@ -138,6 +199,13 @@ struct query_node *query_parse_vector_range(struct query_parser *parser,
                                             const struct search_field *field);
 void query_parse_attributes(struct query_parser *parser, struct query_node *node,
                             struct query_vector *vector);
+
+/* ---- query_tree.c ---- */
+
+/* Turns each chain of one operator into one node. False: the tree is still too deep. */
+bool query_tree_flatten(struct query_node *root);
+/* Whether two readings of one query, both flattened, mean the same. */
+bool query_trees_agree(const struct query_node *first, const struct query_node *second);
 
 /* ---- query.c ---- */
 

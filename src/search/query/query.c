@@ -7,7 +7,12 @@
  * the expression as follows, up to a byte that ends their reach, and a run of plain words is one
  * operand. The forms that dialect 1 lacks are accepted there too, since they have no other meaning.
  *
- * All recursion passes through parse_operand, which counts it. */
+ * If neither the query nor the configuration has chosen a dialect, operators bind as in dialect 2,
+ * but a field holds for the words behind it. Where that may differ from dialect 1, the query is
+ * parsed once more by those rules, and is refused unless both trees mean the same.
+ *
+ * Brackets are kept on a stack, since libraries nest thousands around a chain of one operator. All
+ * recursion passes through parse_operand, which counts it. */
 #include "base/ensure.h"
 #include "search/query/parser.h"
 
@@ -34,11 +39,11 @@ static bool operand_follows(struct query_parser *parser, const char *ends)
     return lexer_is_word(&parser->lexer, 0) || strchr(ends, next) == NULL;
 }
 
-static bool missing_follows(const struct query_parser *parser)
+/* Whether a term or a fuzzy term stands next. */
+static bool text_follows(struct query_parser *parser)
 {
-    size_t size = strlen("ismissing");
-    return lexer_peek(&parser->lexer, size) == '(' &&
-           bytes_is_word(bytes_of(parser->lexer.text.data + parser->lexer.at, size), "ismissing");
+    if (lexer_skip(&parser->lexer) == '%') return true;
+    return query_term_follows(parser) && !lexer_is_missing(&parser->lexer);
 }
 
 static bool plain_word_follows(struct query_parser *parser)
@@ -46,7 +51,7 @@ static bool plain_word_follows(struct query_parser *parser)
     lexer_skip(&parser->lexer);
     struct lexer ahead = parser->lexer;
     return !parser->has_failed && lexer_word(&ahead).size > 0 && lexer_peek(&ahead, 0) != '*' &&
-           !missing_follows(parser);
+           !lexer_is_missing(&parser->lexer);
 }
 
 /* Adds the words of dialect 1's run one by one, so that SLOP counts the gaps between them too. */
@@ -62,46 +67,117 @@ static bool add_run(const struct query_parser *parser, struct node_list *operand
     return true;
 }
 
-static struct query_node *parse_sequence(struct query_parser *parser, const char *ends)
+static bool accept_bar(struct query_parser *parser)
 {
-    struct node_list operands = { 0 };
-    do {
-        bool is_run = parser->rules == RULES_DIALECT_1 && plain_word_follows(parser);
-        struct node_list alternatives = { 0 };
-        do {
-            node_list_add(&alternatives, parse_operand(parser, ends));
-        } while (parser->rules == RULES_DIALECT_1 && accept(parser, "|"));
-        struct query_node *operand = parser_join(parser, QUERY_OR, alternatives);
-        bool stands_alone = operands.first == NULL && !operand_follows(parser, ends);
-        if (!is_run || stands_alone || !add_run(parser, &operands, operand))
-            node_list_add(&operands, operand);
-    } while (operand_follows(parser, ends));
-    return parser_join(parser, QUERY_AND, operands);
+    size_t before = parser->lexer.at;
+    if (!accept(parser, "|")) return false;
+    if (parser->binding == BINDING_DIALECT_2) parser->may_be_ambiguous = true;
+    if (parser->binding != BINDING_WORDS || text_follows(parser)) return true;
+    parser->lexer.at = before;
+    return false;
 }
 
-static struct query_node *parse_expression(struct query_parser *parser)
+/* What has been read inside one pair of brackets, or outside all. */
+struct level {
+    struct node_list operands, alternatives; /* of a space, and of a bar */
+    bool is_run;                             /* the alternatives begin with plain words */
+};
+
+/* Both add an operand to the level, and return true if another follows. If not, `*node` becomes
+ * the whole level. */
+static bool add_as_dialect_2(struct query_parser *parser, struct level *level,
+                             struct query_node **node)
 {
-    struct node_list alternatives = { 0 };
-    do {
-        node_list_add(&alternatives, parse_sequence(parser, ""));
-    } while (accept(parser, "|"));
-    return parser_join(parser, QUERY_OR, alternatives);
+    node_list_add(&level->operands, *node);
+    if (operand_follows(parser, "")) return true;
+    node_list_add(&level->alternatives, parser_join(parser, QUERY_AND, level->operands));
+    level->operands = (struct node_list){ 0 };
+    if (accept_bar(parser)) return true;
+    *node = parser_join(parser, QUERY_OR, level->alternatives);
+    return false;
+}
+
+static bool add_as_dialect_1(struct query_parser *parser, struct level *level,
+                             struct query_node **node, const char *ends)
+{
+    node_list_add(&level->alternatives, *node);
+    if (accept_bar(parser)) return true;
+    struct query_node *operand = parser_join(parser, QUERY_OR, level->alternatives);
+    level->alternatives = (struct node_list){ 0 };
+    bool goes_on = operand_follows(parser, ends);
+    bool stands_alone = level->operands.first == NULL && !goes_on;
+    if (!level->is_run || stands_alone || !add_run(parser, &level->operands, operand))
+        node_list_add(&level->operands, operand);
+    if (!goes_on) *node = parser_join(parser, QUERY_AND, level->operands);
+    return goes_on;
+}
+
+static void open_brackets(struct query_parser *parser, struct level *level)
+{
+    for (;;) {
+        if (parser->binding != BINDING_DIALECT_2 && level->alternatives.first == NULL)
+            level->is_run = plain_word_follows(parser);
+        if (!accept(parser, "(")) return;
+        /* A chain needs a node for each bracket, so it meets the limit on nodes first. */
+        if (parser->levels.size / sizeof(*level) == SEARCH_NODES_MAX) {
+            parser_fail(parser, parser->lexer.at, "Brackets are nested more than %d deep",
+                        SEARCH_NODES_MAX);
+            return;
+        }
+        buffer_append(&parser->levels, bytes_of(level, sizeof(*level)));
+        *level = (struct level){ 0 };
+    }
+}
+
+static struct query_node *parse_attributes(struct query_parser *parser, struct query_node *node);
+
+/* Parses operands with the operators and brackets between them. `ends` applies outside those. */
+static struct query_node *parse_expression(struct query_parser *parser, const char *ends)
+{
+    struct buffer *levels = &parser->levels;
+    size_t outside = levels->size;
+    struct level level = { 0 };
+    for (;;) {
+        open_brackets(parser, &level);
+        struct query_node *node = parse_operand(parser, levels->size == outside ? ends : "");
+        while (
+            parser->binding == BINDING_DIALECT_2
+                ? !add_as_dialect_2(parser, &level, &node)
+                : !add_as_dialect_1(parser, &level, &node, levels->size == outside ? ends : "")) {
+            if (levels->size == outside) return node;
+            levels->size -= sizeof(level);
+            memcpy(&level, levels->data + levels->size, sizeof(level));
+            node = parser_expect(parser, ")") ? parse_attributes(parser, node) : NULL;
+        }
+    }
 }
 
 /* Parses what a `-`, `~` or `@field:` applies to. */
 static struct query_node *parse_reach(struct query_parser *parser, const char *ends)
 {
-    if (parser->rules == RULES_DIALECT_1) return parse_sequence(parser, ends);
-    return parse_operand(parser, ends);
+    if (parser->binding != BINDING_DIALECT_2) return parse_expression(parser, ends);
+    struct query_node *node = parse_operand(parser, ends);
+    if (operand_follows(parser, ends)) parser->may_be_ambiguous = true;
+    return node;
 }
 
 /* ---- Clauses that name fields ---- */
 
 /* Dialect 1 skips single quotes, so that `@f:'a b'` seeks both words in f. Redis OM sends this form
- * and names no dialect, so the quotes act as brackets then. */
+ * and names no dialect. So the quotes act as brackets if the configuration has chosen another. */
 static struct query_node *parse_in_scope(struct query_parser *parser)
 {
     struct lexer *lexer = &parser->lexer;
+    if (parser->rules == RULES_UNCHOSEN && parser->binding == BINDING_DIALECT_2 &&
+        text_follows(parser)) {
+        size_t term_count = parser->text_term_count;
+        parser->binding = BINDING_WORDS;
+        struct query_node *words = parse_expression(parser, ENDS_FIELD);
+        parser->binding = BINDING_DIALECT_2;
+        if (parser->text_term_count > term_count + 1)
+            parser->request->new_in_0_7 = "a field for several words without DIALECT";
+        return words;
+    }
     struct bytes content, whole = lexer->text;
     if (parser->rules != RULES_BOTH || lexer_peek(lexer, 0) != '\'' ||
         !lexer_quoted(lexer, &content))
@@ -110,21 +186,28 @@ static struct query_node *parse_in_scope(struct query_parser *parser)
     size_t after = lexer->at;
     lexer->text.size = after - 1;
     lexer->at = after - 1 - content.size;
-    struct query_node *node = lexer_skip(lexer) != LEXER_END ? parse_expression(parser) : NULL;
+    struct query_node *node = lexer_skip(lexer) != LEXER_END ? parse_expression(parser, "") : NULL;
     if (lexer_skip(lexer) != LEXER_END) parser_fail_syntax(parser);
     lexer->text = whole;
     lexer->at = after;
     return node;
 }
 
+/* A clause that names a field is never dropped, or the filter would vanish. */
 static struct query_node *parse_text_clause(struct query_parser *parser, struct text_fields fields)
 {
+    size_t offset = parser->lexer.at;
     struct text_scope outer = parser->scope;
     parser->scope.fields = text_fields_select(outer.fields, fields, true);
     parser->scope.is_named = true;
+    bool is_left_out = !outer.is_named && text_fields_are_empty(parser->scope.fields);
     struct query_node *node = parse_in_scope(parser);
     parser->scope = outer;
-    return node;
+    if (is_left_out && parser->negation_count > 0)
+        return parser_nothing(parser, offset, "no field of INFIELDS");
+    if (node != NULL) return node;
+    parser->request->new_in_0_7 = "a filter without a word";
+    return parser_nothing(parser, offset, "no word");
 }
 
 /* Begins after the first name of `@a|b|c:`. */
@@ -134,7 +217,7 @@ static struct query_node *parse_text_fields(struct query_parser *parser, struct 
     struct lexer *lexer = &parser->lexer;
     struct text_fields fields = { 0 };
     while (!parser->has_failed) {
-        const struct search_field *field = parser_field(parser, name, offset, FIELD_TEXT, false);
+        const struct search_field *field = parser_field(parser, name, offset, FIELD_TEXT);
         if (field != NULL) text_fields_add(&fields, field->text_index);
         if (lexer_skip_space(lexer) != '|') break;
         lexer->at++;
@@ -154,16 +237,17 @@ static struct query_node *parse_brackets(struct query_parser *parser, struct byt
     lexer_skip_space(lexer);
     size_t start = lexer->at;
     if (bytes_is_word(lexer_name(lexer), "VECTOR_RANGE")) {
-        const struct search_field *field = parser_field(parser, name, offset, FIELD_VECTOR, true);
+        const struct search_field *field = parser_field(parser, name, offset, FIELD_VECTOR);
         return field != NULL ? query_parse_vector_range(parser, field) : NULL;
     }
     lexer->at = start;
     /* Three values are neither form, and are a syntax error whatever the field is. */
     unsigned count = query_count_values(parser);
     if (count == 3) return query_parse_range(parser, NULL);
-    if (count == 4)
-        return query_parse_circle(parser, parser_field(parser, name, offset, FIELD_GEO, false));
-    return query_parse_range(parser, parser_field(parser, name, offset, FIELD_NUMERIC, false));
+    const struct search_field *field =
+        parser_field(parser, name, offset, count == 4 ? FIELD_GEO : FIELD_NUMERIC);
+    if (field == NULL) return NULL;
+    return count == 4 ? query_parse_circle(parser, field) : query_parse_range(parser, field);
 }
 
 /* What follows a field's name says which type the field must have. */
@@ -177,15 +261,17 @@ static struct query_node *parse_field_clause(struct query_parser *parser)
     int next = lexer_skip_space(lexer);
     if (parser->has_failed) return NULL;
     if (next == '<' || next == '>' || next == '=' || next == '!') {
-        return query_parse_comparison(parser,
-                                      parser_field(parser, name, offset, FIELD_NUMERIC, false));
+        const struct search_field *field = parser_field(parser, name, offset, FIELD_NUMERIC);
+        return field != NULL ? query_parse_comparison(parser, field) : NULL;
     }
     size_t after_name = lexer->at;
     if (lexer_accept(lexer, ":")) {
         lexer_skip_space(lexer);
         if (lexer_accept(lexer, "[")) return parse_brackets(parser, name, offset);
-        if (lexer_accept(lexer, "{"))
-            return query_parse_tags(parser, parser_field(parser, name, offset, FIELD_TAG, false));
+        if (query_tags_follow(parser)) {
+            const struct search_field *field = parser_field(parser, name, offset, FIELD_TAG);
+            return field != NULL ? query_parse_tags(parser, field) : NULL;
+        }
     } else if (next != '|') {
         return parser_fail_syntax(parser);
     }
@@ -203,15 +289,16 @@ static struct query_node *parse_missing(struct query_parser *parser)
     struct bytes name = parser_name(parser);
     ptrdiff_t index = search_definition_find_field(definition, name);
     enum search_field_type type = index >= 0 ? definition->fields[index].type : FIELD_TEXT;
-    const struct search_field *field = parser_field(parser, name, offset, type, false);
-    if (field != NULL && !(field->flags & FIELD_INDEXMISSING)) {
+    const struct search_field *field = parser_field(parser, name, offset, type);
+    if (field == NULL) return NULL;
+    if (!(field->flags & FIELD_INDEXMISSING)) {
         return parser_fail(parser, offset,
                            "'ismissing' requires field '%s' to be defined with 'INDEXMISSING'",
                            search_shown(name).text);
     }
     if (!parser_expect(parser, ")")) return NULL;
-    struct query_node *node = parser_node(parser, field != NULL ? QUERY_MISSING : QUERY_NONE);
-    if (node != NULL && field != NULL) node->field = (uint32_t)index;
+    struct query_node *node = parser_node(parser, QUERY_MISSING);
+    if (node != NULL) node->field = (uint32_t)index;
     return node;
 }
 
@@ -219,7 +306,7 @@ static struct query_node *parse_missing(struct query_parser *parser)
 
 static struct query_node *parse_words(struct query_parser *parser)
 {
-    bool is_run = parser->rules == RULES_DIALECT_1 && plain_word_follows(parser);
+    bool is_run = parser->binding != BINDING_DIALECT_2 && plain_word_follows(parser);
     struct node_list words = { 0 };
     do {
         node_list_add(&words, query_parse_term(parser));
@@ -239,11 +326,19 @@ static struct query_node *parse_star(struct query_parser *parser)
     return query_term_follows(parser) ? parser_fail_syntax(parser) : parser_node(parser, QUERY_ALL);
 }
 
+static struct query_node *parse_negation(struct query_parser *parser, const char *ends)
+{
+    parser->negation_count++;
+    struct query_node *node = parse_reach(parser, ends);
+    parser->negation_count--;
+    return parser_wrap(parser, QUERY_NOT, node);
+}
+
 static struct query_node *parse_clause(struct query_parser *parser, const char *ends)
 {
     struct lexer *lexer = &parser->lexer;
     int next = lexer_skip(lexer);
-    if (missing_follows(parser)) return parse_missing(parser);
+    if (lexer_is_missing(lexer)) return parse_missing(parser);
     if (query_term_follows(parser)) return parse_words(parser);
     if (next == '@') return parse_field_clause(parser);
     if (next == '*') return parse_star(parser);
@@ -251,11 +346,11 @@ static struct query_node *parse_clause(struct query_parser *parser, const char *
 
     /* A sign within the reach of a field ends where that reach does. */
     if (ends[0] == 0) ends = ENDS_SIGN;
-    if (lexer_accept(lexer, "-")) return parser_wrap(parser, QUERY_NOT, parse_reach(parser, ends));
+    if (lexer_accept(lexer, "-")) return parse_negation(parser, ends);
     if (lexer_accept(lexer, "~"))
         return parser_wrap(parser, QUERY_OPTIONAL, parse_reach(parser, ends));
     if (!lexer_accept(lexer, "(")) return parser_fail_syntax(parser);
-    struct query_node *node = parse_expression(parser);
+    struct query_node *node = parse_expression(parser, "");
     return parser_expect(parser, ")") ? node : NULL;
 }
 
@@ -272,8 +367,22 @@ static bool accept_attributes(struct query_parser *parser)
     return false;
 }
 
+static struct query_node *parse_attributes(struct query_parser *parser, struct query_node *node)
+{
+    bool has_vector = node != NULL && node->kind == QUERY_VECTOR_RANGE;
+    while (accept_attributes(parser)) {
+        size_t offset = parser->lexer.at;
+        parser->may_be_ambiguous |= parser->text_term_count > 1;
+        parser->takes_any_word = false;
+        query_parse_attributes(parser, node, has_vector ? &node->vector : NULL);
+        if (parser->takes_any_word) node = query_take_any_word(parser, node, offset);
+    }
+    return parser->has_failed ? NULL : node;
+}
+
 static struct query_node *parse_operand(struct query_parser *parser, const char *ends)
 {
+    if (parser->has_failed) return NULL;
     if (parser->depth > SEARCH_DEPTH_MAX) {
         return parser_fail(parser, parser->lexer.at, "Query is nested more than %d deep",
                            SEARCH_DEPTH_MAX);
@@ -281,20 +390,64 @@ static struct query_node *parse_operand(struct query_parser *parser, const char 
     parser->depth++;
     struct query_node *node = parse_clause(parser, ends);
     parser->depth--;
+    return parse_attributes(parser, node);
+}
 
-    bool has_vector = node != NULL && node->kind == QUERY_VECTOR_RANGE;
-    while (accept_attributes(parser))
-        query_parse_attributes(parser, node, has_vector ? &node->vector : NULL);
-    return parser->has_failed ? NULL : node;
+/* ---- The whole query ---- */
+
+static struct query_node *parse_all(struct query_parser *parser)
+{
+    struct query_node *node = NULL;
+    if (lexer_skip(&parser->lexer) != LEXER_END) node = parse_expression(parser, "");
+    if (accept(parser, "=>") && parser_expect(parser, "[")) query_parse_knn(parser);
+    if (lexer_skip(&parser->lexer) != LEXER_END) parser_fail_syntax(parser);
+    ensure(parser->depth == 0);
+    ensure(parser->negation_count == 0);
+    ensure(parser->levels.size == 0);
+    buffer_fini(&parser->levels);
+    if (parser->has_failed) return NULL;
+    if (node == NULL) return parser_node(parser, QUERY_NONE);
+    if (query_tree_flatten(node)) return node;
+    return parser_fail(parser, 0, "Operators are nested more than %d deep", QUERY_TREE_DEPTH_MAX);
+}
+
+static bool is_union_of_clauses(const struct query_node *tree)
+{
+    for (const struct query_node *child = tree->first_child; child != NULL; child = child->next)
+        if (child->kind == QUERY_AND) return false;
+    return tree->kind == QUERY_OR;
+}
+
+/* Takes the parser as it was before the query. Dialect 1 nests `@f:a | @f:b | ...`, and so fails on
+ * a long one. That is safe to accept, since no filter stands beside its bars. */
+static bool is_ambiguous(struct query_parser parser, const struct query_node *tree)
+{
+    struct search_request request = { 0 };
+    struct search_error error;
+    parser.request = &request;
+    parser.error = &error;
+    parser.binding = BINDING_DIALECT_1;
+    parser.stemmer = NULL;
+    parser.unescaped = parser.lowered = (struct buffer){ 0 };
+    const struct query_node *other = parse_all(&parser);
+    bool differs = other != NULL ? !query_trees_agree(tree, other) : !is_union_of_clauses(tree);
+    buffer_fini(&parser.unescaped);
+    buffer_fini(&parser.lowered);
+    arena_fini(&request.arena);
+    return differs;
 }
 
 struct query_node *query_parse(struct query_parser *parser)
 {
-    struct query_node *node = NULL;
-    if (lexer_skip(&parser->lexer) != LEXER_END) node = parse_expression(parser);
-    if (accept(parser, "=>") && parser_expect(parser, "[")) query_parse_knn(parser);
-    if (lexer_skip(&parser->lexer) != LEXER_END) parser_fail_syntax(parser);
-    ensure(parser->depth == 0);
-    if (parser->has_failed) return NULL;
-    return node != NULL ? node : parser_node(parser, QUERY_NONE);
+    parser->binding = parser->rules == RULES_DIALECT_1 ? BINDING_DIALECT_1 : BINDING_DIALECT_2;
+    const struct query_parser before = *parser;
+    struct query_node *tree = parse_all(parser);
+    if (tree == NULL || parser->rules != RULES_UNCHOSEN || !parser->may_be_ambiguous ||
+        !is_ambiguous(before, tree))
+        return tree;
+    parser->has_failed = true;
+    search_fail(parser->error,
+                "Ambiguous query: dialects 1 and 2 apply its operators to different clauses. Add "
+                "DIALECT 1, DIALECT 2 or brackets, or set search-default-dialect");
+    return NULL;
 }

@@ -1,21 +1,11 @@
-/* The clauses of a query on TEXT and TAG fields.
+/* The terms of a query on TEXT fields: bare words, phrases and parameters.
  *
- * A parameter's value goes straight into a node and never reaches the lexer, so nothing in it can
- * act as syntax. */
+ * The text of each is cut as a document is. A parameter's value goes straight to the analyzer and
+ * never reaches the lexer, so nothing in it can act as syntax. */
 #include "base/number.h"
 #include "search/query/parser.h"
 
-/* ---- What words and tags share ---- */
-
-enum term_form { TERM_BARE, TERM_QUOTED, TERM_PARAMETER };
-
-/* A word or tag as it is written. */
-struct term {
-    enum term_form form;
-    struct bytes text;
-    enum term_match match;
-    size_t offset;
-};
+/* ---- Reading a term ---- */
 
 static bool text_follows(const struct lexer *lexer, size_t ahead)
 {
@@ -29,27 +19,26 @@ bool query_term_follows(const struct query_parser *parser)
     return text_follows(&parser->lexer, lexer_peek(&parser->lexer, 0) == '*' ? 1 : 0);
 }
 
-/* Takes the `'...'` of a pattern. It keeps its backslashes, and may be just a parameter. */
-static bool read_pattern(struct query_parser *parser, struct term *term)
+bool query_read_pattern(struct query_parser *parser, struct bytes *pattern)
 {
     struct lexer *lexer = &parser->lexer, name = *lexer;
+    size_t offset = lexer->at - 1;
     if (lexer_accept(&name, "'$") && lexer_name(&name).size > 0 && lexer_accept(&name, "'")) {
         lexer->at++;
-        parser_parameter(parser, &term->text);
+        parser_parameter(parser, pattern);
         lexer->at = name.at;
-    } else if (lexer_peek(lexer, 0) != '\'' || !lexer_quoted(lexer, &term->text)) {
+    } else if (lexer_peek(lexer, 0) != '\'' || !lexer_quoted(lexer, pattern)) {
         return false;
     }
-    term->match = MATCH_PATTERN;
-    if (term->text.size > SEARCH_PATTERN_SIZE_MAX)
-        parser_fail(parser, term->offset, "Pattern exceeds %d bytes", SEARCH_PATTERN_SIZE_MAX);
+    if (pattern->size > SEARCH_PATTERN_SIZE_MAX)
+        parser_fail(parser, offset, "Pattern exceeds %d bytes", SEARCH_PATTERN_SIZE_MAX);
     return true;
 }
 
-static bool read_term(struct query_parser *parser, struct term *term)
+static bool read_term(struct query_parser *parser, struct text_term *term)
 {
     struct lexer *lexer = &parser->lexer;
-    *term = (struct term){ .offset = lexer->at };
+    *term = (struct text_term){ .offset = lexer->at, .scope = parser->scope };
     bool is_suffix = lexer_accept(lexer, "*");
     if (lexer_is_word(lexer, 0)) {
         term->text = lexer_word(lexer);
@@ -61,137 +50,238 @@ static bool read_term(struct query_parser *parser, struct term *term)
         if (!lexer_quoted(lexer, &term->text)) parser_fail_syntax(parser);
     }
     if (term->form == TERM_BARE && bytes_equal(term->text, BYTES("w")) && !is_suffix &&
-        parser->rules != RULES_DIALECT_1 && read_pattern(parser, term))
-        return !parser->has_failed;
-
-    if (lexer_accept(lexer, "*"))
-        term->match = is_suffix ? MATCH_INFIX : MATCH_PREFIX;
+        parser->rules != RULES_DIALECT_1 && query_read_pattern(parser, &term->text))
+        term->match = MATCH_PATTERN;
     else
-        term->match = is_suffix ? MATCH_SUFFIX : MATCH_EXACT;
+        term->match = term_match_of_stars(is_suffix, lexer_accept(lexer, "*"));
     return !parser->has_failed;
 }
 
-static void unescape(struct query_parser *parser, const struct term *term, bool drops_all)
+/* ---- The words of a term ---- */
+
+/* Cuts a term one word ahead, since what a word matches depends on whether another follows. */
+struct term_cutter {
+    struct query_parser *parser;
+    const struct text_term *term;
+    struct word_cutter cutter;
+    struct word next;
+    bool has_next, has_bigram;
+    size_t count; /* of the words that were taken */
+};
+
+static void advance(struct term_cutter *words)
 {
-    if (term->match == MATCH_PATTERN)
-        buffer_append(&parser->unescaped, term->text);
-    else
-        lexer_unescape(term->text, drops_all, &parser->unescaped);
+    words->has_next = word_cutter_next(&words->cutter, &words->next);
 }
 
-/* Returns the unescaped term in lower case, borrowed until the next term. */
-static struct bytes lowered(struct query_parser *parser)
+/* Returns the word's copy in the parser's room, which lasts until the next one is taken. */
+static struct word take_word(struct term_cutter *words)
 {
-    buffer_clear(&parser->lowered);
-    words_append_lower(buffer_bytes(&parser->unescaped), &parser->lowered);
-    return buffer_bytes(&parser->lowered);
+    struct word word = words->next;
+    struct buffer *room = &words->parser->lowered;
+    buffer_clear(room);
+    buffer_append(room, word.text);
+    buffer_append(room, word.accented);
+    word.accented = bytes_from(buffer_bytes(room), word.text.size);
+    word.text.data = room->data;
+    words->count++;
+    words->has_bigram |= word.kind == WORD_BIGRAM;
+    advance(words);
+    return word;
 }
 
-static struct query_node *fail_empty(struct query_parser *parser, size_t offset)
+/* Whether the next word must stand directly behind this one. A script without spaces does not show
+ * its words, so "any of the words" means any of its bigrams. */
+static bool is_followed(const struct term_cutter *words, const struct word *word)
 {
-    return parser_fail(parser, offset,
-                       "Use `INDEXEMPTY` in field creation to query for the empty string");
+    if (!words->has_next) return false;
+    if (words->term->form == TERM_QUOTED) return true;
+    if (words->term->takes_any_word &&
+        (word->kind != WORD_SPACED || words->next.kind != WORD_SPACED))
+        return false;
+    return words->next.is_joined;
 }
 
-/* ---- Words ---- */
-
-static struct query_node *word_node(struct query_parser *parser, struct bytes word,
-                                    struct text_fields fields)
+/* A star applies to the word at its end of the term. A script without spaces needs none, since it
+ * is found anywhere in a run, and one edit would turn a bigram into almost any other. */
+static enum term_match match_of(const struct term_cutter *words, const struct word *word)
 {
-    if (text_fields_are_empty(fields)) return parser_node(parser, QUERY_NONE);
+    enum term_match match = words->term->match;
+    if (word->kind != WORD_SPACED) return MATCH_EXACT;
+    if (match == MATCH_FUZZY) return match;
+    return term_match_of_stars((match == MATCH_SUFFIX || match == MATCH_INFIX) && words->count == 1,
+                               (match == MATCH_PREFIX || match == MATCH_INFIX) && !words->has_next);
+}
+
+static struct query_node *word_node(struct query_parser *parser, const struct text_term *term,
+                                    struct bytes text, enum term_match match)
+{
     struct query_node *node = parser_node(parser, QUERY_WORD);
     if (node == NULL) return NULL;
-    node->text = parser_keep(parser, word);
-    node->text_fields = fields;
+    node->text = parser_keep(parser, text);
+    node->text_fields = term->scope.fields;
+    node->match = match;
+    node->edit_count = match == MATCH_FUZZY ? term->edit_count : 0;
     return node;
 }
 
-static struct query_node *empty_word(struct query_parser *parser, size_t offset)
+/* A word that need not stand next to another. Only such a word has a stem, or can be dropped. */
+static struct query_node *single_word(struct term_cutter *words, const struct word *word)
 {
-    struct text_fields all = parser->scope.fields;
-    struct text_fields fields = text_fields_select(all, parser->empty_fields, true);
-    if (text_fields_are_empty(fields) && !text_fields_are_empty(all))
-        return fail_empty(parser, offset);
-    return word_node(parser, BYTES_EMPTY, fields);
-}
+    struct query_parser *parser = words->parser;
+    const struct text_term *term = words->term;
+    enum term_match match = match_of(words, word);
+    bool is_quoted = term->form == TERM_QUOTED, is_typed = term->form == TERM_PARAMETER;
+    bool is_whole = match == MATCH_EXACT || (match == MATCH_FUZZY && is_typed);
+    if (word->is_stop_word && is_whole && !is_quoted && !term->scope.is_named) return NULL;
 
-/* A NOSTEM field is spared the stem only if the query names it. */
-static struct query_node *stemmed_word(struct query_parser *parser, struct bytes word)
-{
-    struct text_fields stemmed = parser->scope.fields, exact = { 0 };
-    if (parser->scope.is_named) {
-        exact = text_fields_select(stemmed, parser->unstemmed_fields, true);
-        stemmed = text_fields_select(stemmed, exact, false);
-    }
-    if (parser->stemmer == NULL || text_fields_are_empty(stemmed))
-        return word_node(parser, word, parser->scope.fields);
-
-    struct query_node *node = word_node(parser, word, stemmed);
+    struct query_node *node = word_node(parser, term, word->text, match);
     if (node == NULL) return NULL;
-    node->stem = parser_keep(parser, words_stem(parser->stemmer, word));
-    if (text_fields_are_empty(exact)) return node;
-
-    struct node_list both = { node, node };
-    node_list_add(&both, word_node(parser, word, exact));
-    return parser_join(parser, QUERY_OR, both);
-}
-
-/* A phrase is cut as a stored text is, so it finds the text from which it was copied. */
-static struct query_node *phrase(struct query_parser *parser, struct bytes text)
-{
-    struct text_fields fields = parser->scope.fields;
-    struct node_list words = { 0 };
-    while (!parser->has_failed &&
-           words_next(parser->definition->language, &text, &parser->lowered)) {
-        node_list_add(&words, word_node(parser, buffer_bytes(&parser->lowered), fields));
-        if (text_fields_are_empty(fields)) break;
+    /* What a person has typed may be the beginning of a stop word, or a misspelled one. */
+    node->skips_stop_words = match != MATCH_EXACT && !is_typed && !term->scope.is_named;
+    if (word->is_stop_word) {
+        if (match == MATCH_EXACT) parser->request->new_in_0_7 = "a stop word in a filter";
+    } else if (match == MATCH_EXACT && word->kind == WORD_SPACED && !is_quoted &&
+               parser->stemmer != NULL &&
+               !text_fields_are_empty(
+                   text_fields_select(term->scope.fields, parser->unstemmed_fields, false))) {
+        node->stem = parser_keep(parser, words_stem(parser->stemmer, word->accented));
     }
-    struct query_node *node = parser_join(parser, QUERY_PHRASE, words);
-    if (node != NULL) node->text_fields = fields;
     return node;
 }
 
-static struct query_node *word_of_term(struct query_parser *parser, const struct term *term)
+/* Takes the next word, with those that must follow it. */
+static struct query_node *adjacent_words(struct term_cutter *words)
 {
-    buffer_clear(&parser->unescaped);
-    unescape(parser, term, term->form != TERM_PARAMETER);
-    struct bytes word = lowered(parser);
-    if (term->match == MATCH_EXACT) {
-        if (words_is_stop_word(parser->definition->language, word)) return NULL;
-        return stemmed_word(parser, word);
+    struct query_parser *parser = words->parser;
+    struct word word = take_word(words);
+    if (word.kind == WORD_RUN_START && words->has_next) word = take_word(words);
+    if (!is_followed(words, &word)) return single_word(words, &word);
+
+    struct node_list list = { 0 };
+    bool are_exact = true;
+    for (;; word = take_word(words)) {
+        enum term_match match = match_of(words, &word);
+        are_exact &= match == MATCH_EXACT;
+        if (word.is_stop_word) parser->request->new_in_0_7 = "a stop word in a phrase";
+        node_list_add(&list, word_node(parser, words->term, word.text, match));
+        if (parser->has_failed || !is_followed(words, &word)) break;
     }
-    if (word.size == 0) return parser_node(parser, QUERY_NONE);
-    struct query_node *node = word_node(parser, word, parser->scope.fields);
-    if (node != NULL) node->match = term->match;
+    /* A phrase reads one term for each word. The window of SLOP can read any number. */
+    struct query_node *node = parser_join(parser, are_exact ? QUERY_PHRASE : QUERY_AND, list);
+    if (node == NULL) return NULL;
+    if (are_exact)
+        node->text_fields = words->term->scope.fields;
+    else
+        node->proximity =
+            (struct query_proximity){ .is_in_order = true, .counts_stop_words = true };
     return node;
+}
+
+static struct query_node *all_words(struct query_parser *parser, const struct text_term *term)
+{
+    struct term_cutter words = { .parser = parser, .term = term };
+    word_cutter_init(&words.cutter, parser->definition->language, term->text);
+    struct node_list list = { 0 };
+    advance(&words);
+    while (words.has_next && !parser->has_failed) node_list_add(&list, adjacent_words(&words));
+    word_cutter_fini(&words.cutter);
+
+    bool is_phrase = term->form == TERM_QUOTED;
+    if (is_phrase && words.count == 0) return parser_nothing(parser, term->offset, "no word");
+    if (words.has_bigram || (words.count != 1 && !(is_phrase && term->match == MATCH_EXACT)))
+        parser->request->new_in_0_7 = "a term that is cut into words";
+    return parser_join(parser, term->takes_any_word ? QUERY_OR : QUERY_AND, list);
+}
+
+/* ---- Terms ---- */
+
+static struct query_node *empty_term(struct query_parser *parser, const struct text_term *term)
+{
+    struct text_fields fields = text_fields_select(term->scope.fields, parser->empty_fields, true);
+    if (term->match == MATCH_EXACT && !text_fields_are_empty(fields)) {
+        struct query_node *node = word_node(parser, term, BYTES_EMPTY, MATCH_EXACT);
+        if (node != NULL) node->text_fields = fields;
+        return node;
+    }
+    if (term->match == MATCH_EXACT && term->form == TERM_QUOTED)
+        return parser_fail_empty(parser, term->offset);
+    return parser_nothing(parser, term->offset, "no word");
+}
+
+static struct query_node *pattern(struct query_parser *parser, const struct text_term *term)
+{
+    buffer_clear(&parser->lowered);
+    words_append_folded(parser->definition->language, term->text, &parser->lowered);
+    struct bytes folded = buffer_bytes(&parser->lowered);
+    if (folded.size == 0) return parser_nothing(parser, term->offset, "no word");
+    /* Folding can make a text longer. */
+    if (folded.size > SEARCH_PATTERN_SIZE_MAX) {
+        return parser_fail(parser, term->offset, "Pattern exceeds %d bytes",
+                           SEARCH_PATTERN_SIZE_MAX);
+    }
+    struct query_node *node = word_node(parser, term, folded, MATCH_PATTERN);
+    if (node != NULL) node->skips_stop_words = !term->scope.is_named;
+    return node;
+}
+
+static struct query_node *build(struct query_parser *parser, struct text_term term)
+{
+    struct built_term *last = &parser->last_term;
+    parser->text_term_count++;
+    *last = (struct built_term){ .term = term,
+                                 .earlier_term = parser->request->last_term,
+                                 .earlier_node_count = parser->node_count };
+    if (text_fields_are_empty(term.scope.fields))
+        last->node = parser_node(parser, QUERY_NONE);
+    else if (term.text.size == 0)
+        last->node = empty_term(parser, &term);
+    else
+        last->node =
+            term.match == MATCH_PATTERN ? pattern(parser, &term) : all_words(parser, &term);
+    last->node_count = parser->node_count;
+    return last->node;
 }
 
 struct query_node *query_parse_term(struct query_parser *parser)
 {
-    struct term term;
-    if (!read_term(parser, &term)) return NULL;
-    if (term.match != MATCH_EXACT) return word_of_term(parser, &term);
-    if (term.text.size == 0) return empty_word(parser, term.offset);
-    return term.form == TERM_QUOTED ? phrase(parser, term.text) : word_of_term(parser, &term);
+    struct text_term term;
+    return read_term(parser, &term) ? build(parser, term) : NULL;
 }
 
 struct query_node *query_parse_fuzzy(struct query_parser *parser)
 {
     struct lexer *lexer = &parser->lexer;
-    uint8_t edit_count = 0;
-    while (edit_count < SEARCH_EDITS_MAX && lexer_accept(lexer, "%")) edit_count++;
-    struct term term = { .match = MATCH_FUZZY };
+    struct text_term term = { .match = MATCH_FUZZY, .offset = lexer->at, .scope = parser->scope };
+    while (term.edit_count < SEARCH_EDITS_MAX && lexer_accept(lexer, "%")) term.edit_count++;
     if (lexer_skip_space(lexer) == '$') {
         term.form = TERM_PARAMETER;
         parser_parameter(parser, &term.text);
     } else if ((term.text = lexer_word(lexer)).size == 0) {
         return parser_fail_syntax(parser);
     }
-    for (unsigned i = 0; i < edit_count; i++)
+    for (unsigned i = 0; i < term.edit_count; i++)
         if (!parser_expect(parser, "%")) return NULL;
-    struct query_node *node = word_of_term(parser, &term);
-    if (node != NULL) node->edit_count = edit_count;
-    return node;
+    return build(parser, term);
+}
+
+/* The attribute stands behind the term, so the term's nodes are given up and built anew. */
+struct query_node *query_take_any_word(struct query_parser *parser, struct query_node *node,
+                                       size_t offset)
+{
+    struct built_term last = parser->last_term;
+    if (last.term.form != TERM_PARAMETER || node != last.node ||
+        parser->node_count != last.node_count)
+        return parser_fail(parser, offset, "Syntax error: $operator must follow one parameter,");
+    if (node == NULL || last.term.takes_any_word) return node;
+
+    parser->request->new_in_0_7 = "$operator";
+    parser->request->last_term = last.earlier_term;
+    parser->node_count = last.earlier_node_count;
+    last.term.takes_any_word = true;
+    struct query_node *any = build(parser, last.term);
+    if (any != NULL) any->weight = node->weight;
+    return any;
 }
 
 bool query_slop_parse(struct bytes text, uint32_t *slop)
@@ -200,84 +290,4 @@ bool query_slop_parse(struct bytes text, uint32_t *slop)
     if (!bytes_equal(text, BYTES("-1")) && !number_parse_unsigned(text, &count)) return false;
     *slop = (uint32_t)MIN(count, QUERY_ANY_SLOP);
     return true;
-}
-
-/* ---- Tags ---- */
-
-/* Reads the terms of one tag into `unescaped`, joined by single spaces. Terms that touch, as in
- * `user-1`, stay together. A star may stand only at the ends of the tag, and a pattern is a whole
- * tag. */
-static enum term_match read_tag(struct query_parser *parser)
-{
-    struct lexer *lexer = &parser->lexer;
-    bool is_suffix = false, is_prefix = false;
-    size_t start = lexer->at, end = start;
-    buffer_clear(&parser->unescaped);
-    do {
-        struct term term;
-        if (end > start && lexer_peek(lexer, 0) == '*') break;
-        if (lexer->at > end) buffer_append_byte(&parser->unescaped, ' ');
-        if (!read_term(parser, &term)) break;
-        unescape(parser, &term, false);
-        if (term.match == MATCH_PATTERN) {
-            if (end > start) parser_fail(parser, term.offset, "Syntax error: a pattern in a tag");
-            lexer_skip(lexer);
-            return MATCH_PATTERN;
-        }
-        is_suffix |= term.match == MATCH_SUFFIX || term.match == MATCH_INFIX;
-        is_prefix = term.match == MATCH_PREFIX || term.match == MATCH_INFIX;
-        end = lexer->at;
-        lexer_skip(lexer);
-    } while (!is_prefix && query_term_follows(parser));
-
-    if (is_prefix) return is_suffix ? MATCH_INFIX : MATCH_PREFIX;
-    return is_suffix ? MATCH_SUFFIX : MATCH_EXACT;
-}
-
-static struct query_node *parse_tag(struct query_parser *parser, const struct search_field *field)
-{
-    lexer_skip(&parser->lexer);
-    size_t offset = parser->lexer.at;
-    if (!query_term_follows(parser)) return parser_fail_syntax(parser);
-    enum term_match match = read_tag(parser);
-    struct bytes tag = buffer_bytes(&parser->unescaped);
-    if (field == NULL || (tag.size == 0 && match != MATCH_EXACT))
-        return parser_node(parser, QUERY_NONE);
-    if (tag.size == 0 && !(field->flags & FIELD_INDEXEMPTY)) return fail_empty(parser, offset);
-
-    struct query_node *node = parser_node(parser, QUERY_TAG);
-    if (node == NULL) return NULL;
-    node->text = parser_keep(parser, field->flags & FIELD_CASESENSITIVE ? tag : lowered(parser));
-    node->match = match;
-    node->field = (uint32_t)(field - parser->definition->fields);
-    return node;
-}
-
-/* In dialect 1, the words after `{...} |` are further tags. */
-static bool accept_bar_before_tag(struct query_parser *parser)
-{
-    size_t before = parser->lexer.at;
-    if (lexer_skip(&parser->lexer) == '|') {
-        parser->lexer.at++;
-        lexer_skip(&parser->lexer);
-        if (lexer_is_word(&parser->lexer, 0)) return true;
-    }
-    parser->lexer.at = before;
-    return false;
-}
-
-struct query_node *query_parse_tags(struct query_parser *parser, const struct search_field *field)
-{
-    /* The punctuation of an index applies to its words, and not to its tags. */
-    parser->lexer.language = NULL;
-    struct node_list tags = { 0 };
-    do {
-        node_list_add(&tags, parse_tag(parser, field));
-    } while (!parser->has_failed && lexer_accept(&parser->lexer, "|"));
-    parser_expect(parser, "}");
-
-    while (parser->rules == RULES_DIALECT_1 && !parser->has_failed && accept_bar_before_tag(parser))
-        node_list_add(&tags, parse_tag(parser, field));
-    parser->lexer.language = parser->definition->language;
-    return parser_join(parser, QUERY_OR, tags);
 }

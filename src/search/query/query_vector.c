@@ -94,7 +94,7 @@ static void name_distance_as(struct query_parser *parser, struct query_vector *v
         return;
     }
     buffer_clear(&parser->unescaped);
-    lexer_unescape(value.text, false, &parser->unescaped);
+    lexer_unescape(value.text, &parser->unescaped);
     name_distance(parser, vector, buffer_bytes(&parser->unescaped), value.offset);
 }
 
@@ -146,6 +146,10 @@ static bool set_common(struct query_parser *parser, struct query_node *node, str
     } else if (bytes_is_word(name, "inorder")) {
         node->proximity.is_in_order = bytes_is_word(value.text, "true");
         if (!is_off && !node->proximity.is_in_order) fail_value(parser, value, "true or false");
+    } else if (bytes_is_word(name, "operator")) {
+        parser->takes_any_word = bytes_is_word(value.text, "or");
+        if (!parser->takes_any_word && !bytes_is_word(value.text, "and"))
+            fail_value(parser, value, "`and` or `or`");
     } else if (bytes_is_word(name, "phonetic")) {
         if (!is_off) parser_refuse(parser, value.offset, "$phonetic");
     } else {
@@ -263,7 +267,7 @@ void query_parse_knn(struct query_parser *parser)
 
     size_t offset = lexer->at - 1;
     const struct search_field *field =
-        parser_field(parser, parser_name(parser), offset, FIELD_VECTOR, true);
+        parser_field(parser, parser_name(parser), offset, FIELD_VECTOR);
     if (field == NULL || !read_vector(parser, field, vector) || !read_knn_options(parser, vector))
         return;
     lexer_skip_space(lexer);

@@ -96,12 +96,12 @@ static bool read_return(struct request_reader *reader)
 static const struct search_field *find_field(struct request_reader *reader, const char *keyword,
                                              struct bytes name, enum search_field_type type)
 {
-    const struct search_definition *definition = reader->parser.definition;
-    ptrdiff_t index = search_definition_find_field(definition, name);
-    if (index >= 0 && definition->fields[index].type == type) return &definition->fields[index];
-    arguments_fail(&reader->arguments, "Bad arguments for %s: `%s` is no %s field", keyword,
-                   search_shown(name).text, search_field_type_name(type));
-    return NULL;
+    struct search_error reason;
+    const struct search_field *field =
+        query_find_field(reader->parser.definition, name, type, &reason);
+    if (field == NULL)
+        arguments_fail(&reader->arguments, "Bad arguments for %s: %s", keyword, reason.text);
+    return field;
 }
 
 /* ---- HIGHLIGHT and SUMMARIZE, and the options that follow them ---- */
@@ -141,7 +141,13 @@ static bool read_marked_fields(struct request_reader *reader)
     if (!read_list(reader, "FIELDS", SEARCH_FIELDS_MAX, &list, &fields->count)) return false;
     fields->names = parser_alloc_zero(&reader->parser, fields->count * sizeof(*list));
     for (size_t i = 0; i < fields->count; i++) {
-        if (find_field(reader, "FIELDS", list[i], FIELD_TEXT) == NULL) return false;
+        /* A field with NOINDEX has no words to mark, but can be summarized. */
+        ptrdiff_t index = search_definition_find_field(reader->parser.definition, list[i]);
+        if (index < 0 || reader->parser.definition->fields[index].type != FIELD_TEXT) {
+            return arguments_fail(&reader->arguments,
+                                  "Bad arguments for FIELDS: `%s` is no TEXT field",
+                                  search_shown(list[i]).text);
+        }
         fields->names[i] = parser_keep(&reader->parser, list[i]);
     }
     return true;
@@ -253,7 +259,6 @@ static bool read_filter(struct request_reader *reader)
     const struct search_field *field = find_field(reader, "FILTER", name, FIELD_NUMERIC);
     if (field == NULL || !read_filter_bound(arguments, &min) || !read_filter_bound(arguments, &max))
         return false;
-    if (field->flags & FIELD_NOINDEX) field = NULL;
     node_list_add(&reader->filters, query_range(&reader->parser, field, min, max));
     return !reader->parser.has_failed;
 }
@@ -274,7 +279,6 @@ static bool read_geo_filter(struct request_reader *reader)
     struct search_circle circle;
     const char *fault = search_circle_init(&circle, center, radius, unit);
     if (fault != NULL) return arguments_fail(arguments, "%s", fault);
-    if (field->flags & FIELD_NOINDEX) field = NULL;
     node_list_add(&reader->filters, query_circle(&reader->parser, field, &circle));
     return !reader->parser.has_failed;
 }
@@ -522,7 +526,7 @@ static bool read_request(struct request_reader *reader)
 
 struct search_request *search_request_create(const struct search_definition *definition,
                                              const struct bytes *argv, size_t argc,
-                                             bool is_dialect_1, struct search_error *error)
+                                             unsigned default_dialect, struct search_error *error)
 {
     struct search_request *request = memory_alloc_zero(sizeof(*request));
     request->limit = DEFAULT_LIMIT;
@@ -534,7 +538,9 @@ struct search_request *search_request_create(const struct search_definition *def
                     .request = request,
                     .error = error,
                     .proximity.slop = QUERY_ANY_SLOP,
-                    .rules = is_dialect_1 ? RULES_DIALECT_1 : RULES_BOTH },
+                    .rules = default_dialect == 0   ? RULES_UNCHOSEN
+                             : default_dialect == 1 ? RULES_DIALECT_1
+                                                    : RULES_BOTH },
     };
     bool is_read = read_request(&reader);
     memory_free(reader.parser.parameters);

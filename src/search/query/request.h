@@ -39,6 +39,7 @@ enum term_match {
 struct query_proximity {
     uint32_t slop; /* how many other words may lie between the first and the last */
     bool is_in_order;
+    bool counts_stop_words; /* among those other words */
 };
 
 /* A set of TEXT fields, by their text_index. */
@@ -160,7 +161,7 @@ struct search_request {
     uint64_t offset, limit;
     enum search_scorer scorer;
     bool has_named_scorer;
-    bool scores_as_0_6; /* Only for 0.6: see search_request_score_as_0_6 */
+    bool scores_as_0_6;                   /* Only for 0.6: see search_request_score_as_0_6 */
     bool has_scores;                      /* WITHSCORES */
     const struct query_node *last_term;   /* of the words and tags, or NULL */
     struct search_statistics *statistics; /* owned; of all shards. NULL: those of the index count */
@@ -177,6 +178,8 @@ struct search_request {
     struct search_summary summary;
     unsigned dialect;   /* 0: the client has named none */
     time_ms timeout_ms; /* -1: the client has named none */
+    /* Only for 0.6: a part of the query that such a node would read otherwise, or NULL. */
+    const char *new_in_0_7;
 
     struct arena arena; /* all that the request points to lies in it */
 };
@@ -206,11 +209,11 @@ static inline size_t search_request_row_width(const struct search_request *reque
     return 1 + (size_t)request->has_scores + request->has_sort_keys + request->has_content;
 }
 
-/* Reads the arguments of FT.SEARCH, from the query on. A query without DIALECT gets dialect 1's
- * rules if `is_dialect_1`. NULL: `error` says why, and names the place. */
+/* Reads the arguments of FT.SEARCH, from the query on. `default_dialect` is that of the
+ * configuration, or 0 if it has chosen none. NULL: `error` says why, and names the place. */
 struct search_request *search_request_create(const struct search_definition *definition,
                                              const struct bytes *argv, size_t argc,
-                                             bool is_dialect_1, struct search_error *error);
+                                             unsigned default_dialect, struct search_error *error);
 void search_request_destroy(struct search_request *request); /* NULL is allowed */
 /* Finds TIMEOUT and SOMESHARDS among the same arguments, for a node that lacks the definition. It
  * leaves each result as it is if its option is absent, and may do so if the request is faulty. */
