@@ -352,6 +352,7 @@ void catalog_stats_read(const struct catalog_entry *entry, struct catalog_stats 
                                      .failure_count = entry->failure_count,
                                      .last_failure = buffer_bytes(&entry->last_failure),
                                      .last_failed_key = buffer_bytes(&entry->last_failed_key),
+                                     .last_failure_us = entry->last_failure_us,
                                      .query_count = entry->query_count };
     search_index_stats_read(entry->derived->index, &stats->index);
     stats->index.bytes += entry->derived->stale.bytes;

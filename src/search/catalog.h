@@ -52,6 +52,8 @@ void catalog_set_alias(struct search_catalog *catalog, uint32_t db, struct bytes
 
 bool catalog_has_work(const struct search_catalog *catalog, time_ms wall_ms);
 void catalog_work(struct search_catalog *catalog, time_ms wall_ms, int64_t *work);
+/* Dates the failures that follow. Milliseconds could not order those of several shards. */
+void catalog_set_failure_time(struct search_catalog *catalog, time_us wall_us);
 /* While backfills are paused, queries of their indexes fail with an OOM error. */
 void catalog_pause_backfills(struct search_catalog *catalog, bool is_paused);
 
@@ -73,6 +75,31 @@ uint64_t catalog_scan_keys(struct search_catalog *catalog, struct catalog_entry 
  * that the backfill would index. Its cursors are not those of catalog_scan_keys. */
 uint64_t catalog_scan_database(struct catalog_entry *entry, uint64_t cursor, time_ms wall_ms,
                                int64_t *work, search_visit visit, void *context);
+
+/* Whether a key is in an index, or else the first of these reasons that holds. */
+enum key_status {
+    KEY_INDEXED,
+    KEY_ABSENT,
+    KEY_EXPIRED, /* and not yet deleted */
+    KEY_OTHER_PREFIX,
+    KEY_OTHER_TYPE,
+    KEY_FILTERED,
+    KEY_FILTER_FAILED,
+    KEY_NOT_YET_INDEXED, /* the backfill has not reached it */
+    KEY_SKIPPED,         /* by SKIPINITIALSCAN */
+};
+
+struct key_explanation {
+    enum key_status status;
+    const struct search_document
+        *document;             /* KEY_INDEXED; borrowed until the catalog works again */
+    const char *type_name;     /* KEY_OTHER_TYPE */
+    struct search_error error; /* KEY_FILTER_FAILED */
+    bool is_paused;            /* KEY_NOT_YET_INDEXED: the backfill is */
+};
+/* A stale key is read first, so the answer is what a query would find. */
+void catalog_explain_key(struct catalog_entry *entry, const struct key *key, time_ms wall_ms,
+                         struct key_explanation *explanation);
 
 /* The contents of dropped indexes, or NULL. The caller has any thread free them by
  * catalog_garbage_destroy. Until then they do not count towards maxmemory. */
@@ -100,6 +127,7 @@ struct catalog_stats {
     double backfill_share; /* from 0 to 1 */
     uint64_t failure_count;
     struct bytes last_failure, last_failed_key; /* borrowed; empty if there was none */
+    time_us last_failure_us;                    /* Unix time; 0 if it is not known */
     uint64_t query_count;
 };
 void catalog_stats_read(const struct catalog_entry *entry, struct catalog_stats *stats);

@@ -44,6 +44,7 @@ struct catalog_entry {
 
     uint64_t failure_count, query_count;
     struct buffer last_failure, last_failed_key;
+    time_us last_failure_us;
 };
 
 struct search_catalog {
@@ -60,6 +61,7 @@ struct search_catalog {
     struct search_document document; /* serves one key after another */
     struct derived *garbage;         /* owned */
     uint64_t failure_count, query_count;
+    time_us failure_time_us;
     enum graph_mode graph_mode;
     size_t graph_vectors_min;
     uint64_t generation;

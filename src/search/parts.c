@@ -114,6 +114,9 @@ static void code_stats(struct part_codec *codec, struct catalog_stats *stats)
     stats->last_failure = code_text(codec, stats->last_failure);
     stats->last_failed_key = code_text(codec, stats->last_failed_key);
     stats->query_count = code_number(codec, stats->query_count);
+    /* Only for 0.6: it neither sends this time nor takes it, so a time of 0 is left out. */
+    if (codec->into != NULL ? stats->last_failure_us != 0 : codec->rest.size > 0)
+        stats->last_failure_us = (time_us)code_number(codec, (uint64_t)stats->last_failure_us);
 }
 
 static void code_profile(struct part_codec *codec, struct query_profile *profile)
@@ -372,7 +375,8 @@ void parts_merge_stats(const struct query_part *parts, size_t count, struct cata
         stats->is_paused |= own->is_paused;
         if (own->is_backfilling)
             stats->backfill_share = MIN(stats->backfill_share, own->backfill_share);
-        if (own->last_failure.size == 0) continue;
+        if (own->last_failure.size == 0 || own->last_failure_us < stats->last_failure_us) continue;
+        stats->last_failure_us = own->last_failure_us;
         stats->last_failure = own->last_failure;
         stats->last_failed_key = own->last_failed_key;
     }

@@ -5,7 +5,7 @@
  *
  *     part  = kind digest moves:text profile [rows | info | aggregation | statistics:text]
  *     rows  = page count row... body...
- *     info  = record:text stats
+ *     info  = record:text stats [time-of-last-failure]
  *     row   = key:text nearness number text body-size
  *     aggregation = record:text item...    (aggregate/collector.h)
  *

@@ -113,11 +113,17 @@ void upkeep_mark(struct catalog_entry *entry, const struct key *key)
     set_busy(entry, true);
 }
 
+void catalog_set_failure_time(struct search_catalog *catalog, time_us wall_us)
+{
+    catalog->failure_time_us = wall_us;
+}
+
 static void note_failure(struct catalog_entry *entry, struct bytes key,
                          const struct search_error *error)
 {
     entry->failure_count++;
     entry->catalog->failure_count++;
+    entry->last_failure_us = entry->catalog->failure_time_us;
     buffer_clear(&entry->last_failure);
     buffer_append(&entry->last_failure, bytes_text(error->text));
     buffer_clear(&entry->last_failed_key);
@@ -291,6 +297,39 @@ void catalog_work(struct search_catalog *catalog, time_ms wall_ms, int64_t *work
 }
 
 /* ---- The keys of an index ---- */
+
+static enum key_status status_of(struct catalog_entry *entry, const struct key *key,
+                                 time_ms wall_ms, struct key_explanation *explanation)
+{
+    struct keyspace *keyspace = entry->catalog->keyspace;
+    const struct entry *stored =
+        keyspace_peek(keyspace, &(struct access){ .wall_ms = wall_ms }, key);
+    if (stored == NULL) {
+        struct access all = { .wall_ms = wall_ms, .ignores_expiry = true };
+        return keyspace_peek(keyspace, &all, key) == NULL ? KEY_ABSENT : KEY_EXPIRED;
+    }
+    if (!search_definition_covers(entry->definition, key->bytes)) return KEY_OTHER_PREFIX;
+    explanation->type_name = entry_type_name(stored);
+    switch (search_document_read(&entry->catalog->document, entry->definition, stored, wall_ms,
+                                 &explanation->error)) {
+    case DOCUMENT_OTHER_TYPE: return KEY_OTHER_TYPE;
+    case DOCUMENT_FILTERED: return KEY_FILTERED;
+    case DOCUMENT_BAD: return KEY_FILTER_FAILED;
+    case DOCUMENT_READ: break;
+    }
+    if (search_index_has(entry->derived->index, key->bytes)) return KEY_INDEXED;
+    return entry->backfill.is_running ? KEY_NOT_YET_INDEXED : KEY_SKIPPED;
+}
+
+void catalog_explain_key(struct catalog_entry *entry, const struct key *key, time_ms wall_ms,
+                         struct key_explanation *explanation)
+{
+    int64_t work = SEARCH_ANY_WORK;
+    upkeep_refresh(entry, key->bytes, wall_ms, &work);
+    *explanation = (struct key_explanation){ .document = &entry->catalog->document,
+                                             .is_paused = upkeep_is_paused(entry) };
+    explanation->status = status_of(entry, key, wall_ms, explanation);
+}
 
 static void copy_key(void *context, struct bytes key)
 {

@@ -5,6 +5,7 @@
  *   change, list   the rows that change and list indexes
  *   define         what a change does to one node's catalog; deletion: the keys of DD
  *   spread         a change across shards; change_parts: a shard's side; report: its replies
+ *   explain_key    why a key is or is not in an index
  *   fetch, flush   definitions at a new primary, and after a flush
  *
  * query.h has the files of the commands that read an index. */
@@ -33,7 +34,8 @@ bool index_permit_deletion(struct call *call, const struct search_definition *de
 bool index_may_be_named(const struct call *call, const struct catalog_entry *entry);
 /* Replies with a shard's error for a query. */
 void index_reply_error(struct call *call, struct bytes text);
-/* Replies with the error of a change, this node's or a shard's, as the client's library needs it. */
+/* Replies with the error of a change, this node's or a shard's, as the client's library needs it.
+ */
 void index_reply_change_error(struct call *call, struct bytes text);
 /* Returns the one slot that has all keys of such an index, or -1 if they may be in any. */
 int32_t index_owner_slot(const struct call *call, const struct search_definition *definition);
@@ -55,6 +57,7 @@ bool index_replies_flat(const struct call *call);
 void ft_search(struct call *call); /* also FT.TAGVALS, FT.EXPLAIN and FT.EXPLAINCLI */
 void ft_profile(struct call *call);
 void ft_info(struct call *call);
+void ft_explain_key(struct call *call);
 void ft_part(struct call *call);
 
 /* ---- query_steps.c ---- */

@@ -93,7 +93,8 @@ static void ask(struct coordination *coordination, struct call *call, struct byt
     char dialect = (char)('0' + style->default_dialect), timeout[NUMBER_TEXT_MAX];
     bool may_count = request.reach == GATHER_PRIMARIES && !coordination->has_counted;
     int flags = style->is_flat * PART_IS_FLAT + style->is_profiled * PART_IS_PROFILED +
-                may_count * PART_MAY_COUNT + style->all_upgraded * PART_ALL_UPGRADED;
+                may_count * PART_MAY_COUNT + style->all_upgraded * PART_ALL_UPGRADED +
+                PART_TAKES_FAILURE_TIME;
     char flags_text[NUMBER_TEXT_MAX];
     struct bytes *argv = memory_alloc((PART_ARGUMENTS + (size_t)call->argc) * sizeof(*argv));
     argv[0] = BYTES("FT._PART");

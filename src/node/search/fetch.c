@@ -108,19 +108,24 @@ bool indexes_are_settled(const struct node *node)
     return fetch_of(node)->is_settled;
 }
 
-bool indexes_are_awaited(struct call *call)
+const char *indexes_why_unknown(const struct call *call)
 {
     const struct node *node = node_of(call);
     struct index_fetch *fetch = fetch_of(node);
-    if (keyspace_is_pinned(call->keyspace, (uint32_t)call->session->db)) return false;
-    if (fetch->is_settled || !can_fetch(node)) return false;
+    if (keyspace_is_pinned(call->keyspace, (uint32_t)call->session->db)) return NULL;
+    if (fetch->is_settled || !can_fetch(node)) return NULL;
     fetch->is_asked = fetch->needs_review = true;
     fetch->next_ms = MIN(fetch->next_ms, node->clock.now_ms + POLL_MS);
-    gather_send_back(call, fetch->has_failed
-                               ? "a new primary cannot fetch the definitions of indexes; its log "
-                                 "says why, such as a missing cluster-secret"
-                               : "a new primary is fetching the definitions of indexes");
-    return true;
+    return fetch->has_failed ? "a new primary cannot fetch the definitions of indexes; its log "
+                               "says why, such as a missing cluster-secret"
+                             : "a new primary is fetching the definitions of indexes";
+}
+
+bool indexes_are_awaited(struct call *call)
+{
+    const char *why = indexes_why_unknown(call);
+    if (why != NULL) gather_send_back(call, why);
+    return why != NULL;
 }
 
 void indexes_note_change(struct node *node)

@@ -9,9 +9,11 @@ struct call;
 /* Whether this primary has compared its definitions with those of all others, since it became a
  * primary with slots. If it then lacks an index, that index does not exist. */
 bool indexes_are_settled(const struct node *node);
-/* For a shard's part whose answer depends on the absence of an index. True: this primary is not
- * settled, so it fetches, and has sent the call back. That holds after a failed fetch too: a
- * client that is told of no index may create one anew. */
+/* For a call whose answer depends on the absence of an index. If this primary is not settled, it
+ * fetches, and returns a static clause that says so; otherwise NULL. That holds after a failed
+ * fetch too: a client that is told of no index may create one anew. */
+const char *indexes_why_unknown(const struct call *call);
+/* The same for a shard's part. True: the call has been sent back. */
 bool indexes_are_awaited(struct call *call);
 /* A command has changed the definitions, or confirmed them, so a running fetch may be outdated. */
 void indexes_note_change(struct node *node);

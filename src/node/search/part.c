@@ -18,8 +18,9 @@ struct shard_part {
     struct query_style style;
     struct part_page page;
     struct query_profile profile;
-    bool only_counts; /* the statistics, for PART_STATISTICS */
-    bool is_imported; /* the slots belong to another shard, which moves their keys here */
+    bool only_counts;        /* the statistics, for PART_STATISTICS */
+    bool is_imported;        /* the slots belong to another shard, which moves their keys here */
+    bool sends_failure_time; /* Only for 0.6 */
     struct slot_set slots;
     struct slot_set loose_slots; /* of an aggregation: those that move key by key */
 };
@@ -127,6 +128,7 @@ static bool read_style(const struct call *call, struct shard_part *part)
     style->is_profiled = flags & PART_IS_PROFILED;
     style->all_upgraded = flags & PART_ALL_UPGRADED;
     part->only_counts = flags & PART_MAY_COUNT;
+    part->sends_failure_time = flags & PART_TAKES_FAILURE_TIME;
     return number_parse(call_arg(call, 3), &style->timeout_ms) && style->timeout_ms >= 0;
 }
 
@@ -205,6 +207,7 @@ static void reply_result(struct call *inner, const struct shard_part *part)
         reply_aggregated_part(inner, search_run_aggregation(part->run), &head);
     } else if (head.kind == PART_INFO) {
         catalog_stats_read(entry, &head.stats);
+        if (!part->sends_failure_time) head.stats.last_failure_us = 0;
         /* The target's other figures are in the part for its own slots. */
         if (part->is_imported)
             head.stats = (struct catalog_stats){ .is_backfilling = head.stats.is_backfilling,

@@ -97,6 +97,8 @@ enum part_flag {
      * with their sums. */
     PART_MAY_COUNT = 4,
     PART_ALL_UPGRADED = 8, /* Only for 0.6: it ignores this flag */
+    /* Only for 0.6: the coordinator can read the time of a failure, whatever other members run. */
+    PART_TAKES_FAILURE_TIME = 16,
 };
 
 /* A part's `moves` are a list of these. */

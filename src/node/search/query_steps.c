@@ -15,6 +15,7 @@ int64_t command_slice_work(const struct call *call)
 enum run_state query_step(const struct call *call, struct search_run *run, int64_t *work,
                           struct search_error *error)
 {
+    catalog_set_failure_time(index_catalog(call), call_wall_us(call));
     enum run_state state = RUN_MORE;
     while (state == RUN_MORE && *work > 0) state = search_run_step(run, call->wall_ms, work, error);
     /* SWAPDB ends a run, since the client may have no right to the other database. */

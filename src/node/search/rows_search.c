@@ -1,7 +1,7 @@
 /* The rows of the search commands.
  *
- * They have no keys: the name of an index is none to ACL, to transactions or to the proxy. Cluster
- * clients route by it all the same (CMD_NAMES_INDEX). */
+ * Only FT.EXPLAINKEY has a key: the name of an index is none to ACL, to transactions or to the
+ * proxy. Cluster clients route by it all the same (CMD_NAMES_INDEX). */
 #include "node/search/rows_search.h"
 
 #include "node/search/change.h"
@@ -104,6 +104,10 @@ const struct command node_search_rows[] = {
       .args = "index query [option...]", .complexity = "O(N) for N clauses.",
       .is_ours = true,
       .summary = "Returns the lines of a text that shows how a query is read." },
+    { .name = "ft.explainkey", .run = ft_explain_key, .arity = 3, .flags = CMD_READ, OF_SEARCH,
+      .keys = KEY_AT(2), .args = "index key", .complexity = "O(N) for N bytes of indexed values.",
+      .is_ours = true, .more = "[The search reference](search.md#ftexplainkey) has the answers.",
+      .summary = "Returns why a key is or is not in a search index." },
     { .name = "ft.profile", .run = ft_profile, .arity = -5, .flags = READS, OF_SEARCH,
       .args = "index command(SEARCH|AGGREGATE) [LIMITED] QUERY=query [option...]",
       .complexity = "That of its query.", .is_ours = true,

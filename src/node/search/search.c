@@ -194,6 +194,7 @@ static void search_turn(struct node *node)
     bool is_due = has_work(node);
     if (is_due) {
         node_mark(node, "propagation");
+        catalog_set_failure_time(node->catalog, node->clock.wall_ms * 1000 + node->clock.rest_us);
         int64_t work = search->fixed_work;
         if (work < 0)
             work_in_budget(node);
