@@ -6,6 +6,7 @@
 #include "node/core/state.h"
 #include "types/hash.h"
 #include "types/json/document.h"
+#include <float.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -41,11 +42,23 @@ static const struct model_index model_indexes[] = {
 static const char *const model_tags[] = { "x", "y", "xx" };
 static const char *const model_words[] = { "red", "blu", "blk", "grn" };
 
-/* A field that the key lacks is empty, or NaN. */
+/* In rising order. Most of them have the same double as a neighbour. */
+static const char *const model_integers[] = {
+    "-9223372036854775807", "-9223372036854775806", "9007199254740992",     "9007199254740993",
+    "1234567890123456781",  "1234567890123456782",  "18446744073709551614", "18446744073709551615",
+};
+/* In JSON, this is no text. It is no vector in a hash. */
+#define MODEL_MISFIT "7"
+
+static_assert(LDBL_MANT_DIG >= 64, "the model keeps integers as long doubles");
+
+/* A field that the key lacks, or whose value does not fit, is empty or NaN. */
 struct model_document {
     bool is_indexed;
     char t[32], w[32];
-    double n, v;
+    long double n;
+    double v;
+    bool t_misfits, n_misfits, w_misfits, v_misfits;
 };
 
 /* Copies a field's text, without the quotes or brackets of JSON. Returns its size, or -1. */
@@ -93,15 +106,20 @@ static inline struct model_document model_read(const struct node *node, uint32_t
     if (index->filtered_tag != NULL && strcmp(document.t, index->filtered_tag) == 0)
         return document;
     model_field(entry, "w", wall_ms, document.w);
-    if (model_field(entry, "v", wall_ms, text) >= 0) {
+    document.t_misfits = strcmp(document.t, MODEL_MISFIT) == 0;
+    document.w_misfits = strcmp(document.w, MODEL_MISFIT) == 0;
+    int size = model_field(entry, "v", wall_ms, text);
+    document.v_misfits = size >= 0 && (index->is_json ? strchr(text, ',') != NULL : size != 4);
+    if (size >= 0 && !document.v_misfits) {
         float element;
         memcpy(&element, text, sizeof(element));
         document.v = index->is_json ? strtod(text, NULL) : element;
     }
     document.is_indexed = true;
     if (model_field(entry, "n", wall_ms, text) >= 0) {
-        document.n = strtod(text, &end);
-        document.is_indexed = end != text && *end == '\0';
+        long double n = strpbrk(text, ".e") != NULL ? strtod(text, &end) : strtold(text, &end);
+        document.n_misfits = end == text || *end != '\0';
+        if (!document.n_misfits) document.n = n;
     }
     return document;
 }
@@ -113,6 +131,8 @@ enum clause_kind {
     CLAUSE_OR,
     CLAUSE_NOT,
     CLAUSE_TAG,
+    CLAUSE_LARGE_RANGE,
+    CLAUSE_UNEQUAL,
     CLAUSE_RANGE,
     CLAUSE_WORD, /* this and the following need a wide index */
     CLAUSE_PREFIX,
@@ -159,6 +179,9 @@ static inline void model_query_print(const struct model_query *query, int i, str
     }
     if (kind == CLAUSE_TAG) buffer_printf(into, "@t:{%s}", model_tags[a % 3]);
     if (kind == CLAUSE_RANGE) buffer_printf(into, "@n:[%d %d]", a, a + 2 * b);
+    if (kind == CLAUSE_LARGE_RANGE)
+        buffer_printf(into, "@n:[(%s %s]", model_integers[2 * a], model_integers[2 * b + a % 2]);
+    if (kind == CLAUSE_UNEQUAL) buffer_printf(into, "@n!=%s", model_integers[2 * a + b % 2]);
     if (kind == CLAUSE_WORD) buffer_printf(into, "@w:%s", model_words[a]);
     if (kind == CLAUSE_PREFIX) buffer_append_text(into, "bl*");
     if (kind == CLAUSE_PHRASE) buffer_printf(into, "\"%s %s\"", model_words[a], model_words[b]);
@@ -171,30 +194,54 @@ static inline double model_distance(const struct model_document *document)
     return (document->v - 1) * (document->v - 1);
 }
 
+/* In this order AND is the minimum, and OR the maximum. */
+enum truth { TRUTH_FALSE = -1, TRUTH_UNKNOWN, TRUTH_TRUE };
+
+static inline enum truth truth_of(bool misfits, bool holds)
+{
+    return misfits ? TRUTH_UNKNOWN : holds ? TRUTH_TRUE : TRUTH_FALSE;
+}
+
+static inline long double model_integer(int index)
+{
+    return strtold(model_integers[index], NULL);
+}
+
+static inline enum truth model_truth(const struct model_query *query, int i,
+                                     const struct model_document *document)
+{
+    int a = query->clauses[i].a, b = query->clauses[i].b;
+    enum clause_kind kind = query->clauses[i].kind;
+    enum truth left = kind <= CLAUSE_NOT ? model_truth(query, 2 * i + 1, document) : TRUTH_UNKNOWN;
+    enum truth right = kind < CLAUSE_NOT ? model_truth(query, 2 * i + 2, document) : TRUTH_UNKNOWN;
+    long double n = document->n;
+    char phrase[16];
+    (void)snprintf(phrase, sizeof(phrase), "%s %s", model_words[a], model_words[b]);
+    switch (kind) {
+    case CLAUSE_AND: return MIN(left, right);
+    case CLAUSE_OR: return MAX(left, right);
+    case CLAUSE_NOT: return (enum truth)(-left);
+    case CLAUSE_TAG:
+        return truth_of(document->t_misfits, strcmp(document->t, model_tags[a % 3]) == 0);
+    case CLAUSE_LARGE_RANGE:
+        return truth_of(document->n_misfits,
+                        n > model_integer(2 * a) && n <= model_integer(2 * b + a % 2));
+    case CLAUSE_UNEQUAL: return truth_of(document->n_misfits, n != model_integer(2 * a + b % 2));
+    case CLAUSE_RANGE: return truth_of(document->n_misfits, n >= a && n <= a + 2 * b);
+    case CLAUSE_WORD:
+        return truth_of(document->w_misfits, strstr(document->w, model_words[a]) != NULL);
+    case CLAUSE_PREFIX: return truth_of(document->w_misfits, strstr(document->w, "bl") != NULL);
+    case CLAUSE_PHRASE: return truth_of(document->w_misfits, strstr(document->w, phrase) != NULL);
+    case CLAUSE_NEAR: return truth_of(document->v_misfits, model_distance(document) <= a);
+    case CLAUSE_ALL: return TRUTH_TRUE;
+    }
+    ensure_unreachable();
+}
+
 static inline bool model_matches(const struct model_query *query, int i,
                                  const struct model_document *document)
 {
-    if (!document->is_indexed) return false;
-    int a = query->clauses[i].a, b = query->clauses[i].b;
-    char phrase[16];
-    (void)snprintf(phrase, sizeof(phrase), "%s %s", model_words[a], model_words[b]);
-    switch (query->clauses[i].kind) {
-    case CLAUSE_AND:
-        return model_matches(query, 2 * i + 1, document) &&
-               model_matches(query, 2 * i + 2, document);
-    case CLAUSE_OR:
-        return model_matches(query, 2 * i + 1, document) ||
-               model_matches(query, 2 * i + 2, document);
-    case CLAUSE_NOT: return !model_matches(query, 2 * i + 1, document);
-    case CLAUSE_TAG: return strcmp(document->t, model_tags[a % 3]) == 0;
-    case CLAUSE_RANGE: return document->n >= a && document->n <= a + 2 * b;
-    case CLAUSE_WORD: return strstr(document->w, model_words[a]) != NULL;
-    case CLAUSE_PREFIX: return strstr(document->w, "bl") != NULL;
-    case CLAUSE_PHRASE: return strstr(document->w, phrase) != NULL;
-    case CLAUSE_NEAR: return model_distance(document) <= a;
-    case CLAUSE_ALL: return true;
-    }
-    ensure_unreachable();
+    return document->is_indexed && model_truth(query, i, document) == TRUTH_TRUE;
 }
 
 /* Returns a bit for each key that matches now. */

@@ -189,13 +189,19 @@ static void await_replica(void)
 
 static void append_value(char field, bool is_json, struct buffer *into)
 {
+    if (field != 'n' && (is_json || field == 'v') && draw(10) == 0) {
+        buffer_append_text(into, is_json && field == 'v' ? "[1,2]" : MODEL_MISFIT);
+        return;
+    }
     const char *quote = is_json ? "\"" : "'";
     if (field == 't') buffer_printf(into, "%s%s%s", quote, model_tags[draw(3)], quote);
     if (field == 'w')
         buffer_printf(into, "%s%s %s %s%s", quote, model_words[draw(4)], model_words[draw(4)],
                       model_words[draw(4)], quote);
     if (field == 'n' && draw(8) == 0)
-        buffer_append_text(into, "\"bad\"");
+        buffer_append_text(into, draw(2) == 0 ? "\"bad\"" : "\"\"");
+    else if (field == 'n' && draw(3) == 0)
+        buffer_append_text(into, model_integers[draw(COUNT_OF(model_integers))]);
     else if (field == 'n')
         buffer_printf(into, "%d", draw(8));
     static const char *const elements[] = { "\\x00\\x00", "\\x80\\x3f", "\\x00\\x40",
@@ -463,7 +469,7 @@ static void drop(void)
 enum row_order { BY_KEY, BY_NUMBER, BY_DISTANCE };
 
 struct ranked {
-    double rank;
+    long double rank;
     int key;
 };
 
@@ -480,9 +486,9 @@ static size_t rank_keys(int side, uint32_t db, const struct model_index *index,
     for (int key = 0; key < KEY_COUNT; key++) {
         struct model_document document = model_read(node_at(side), db, index, key);
         if (!model_matches(query, 0, &document)) continue;
-        double rank = order == BY_KEY      ? 0
-                      : order == BY_NUMBER ? document.n
-                                           : model_distance(&document);
+        long double rank = order == BY_KEY      ? 0
+                           : order == BY_NUMBER ? document.n
+                                                : model_distance(&document);
         if (order == BY_DISTANCE && rank != rank) continue;
         rows[count++] = (struct ranked){ rank != rank ? 1e300 : rank, key };
     }
