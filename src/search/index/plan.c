@@ -4,6 +4,7 @@
 
 #include "base/ensure.h"
 #include "search/index/proximity.h"
+#include "search/index/stop_word_count.h"
 #include "search/query/term_match.h"
 
 /* An AND keeps this many of its rarest operands in order. The rest are seldom reached. */
@@ -93,8 +94,9 @@ static void add_term(struct search_plan *plan, struct search_iterator *group,
 }
 
 /* NULL if the index lacks the text. */
-static const struct search_term *
-find_term(struct search_plan *plan, const struct search_dictionary *dictionary, struct bytes text)
+static const struct search_term *find_term(struct search_plan *plan,
+                                           const struct search_dictionary *dictionary,
+                                           struct bytes text)
 {
     *plan->context.work -= 15 + (int64_t)text.size / 16;
     return dictionary_find(dictionary, dictionary_hash(dictionary, text), text);
@@ -229,16 +231,6 @@ static void begin_proximity(struct search_plan *plan, struct search_iterator *al
     plan->open_proximity_count++;
 }
 
-/* NULL if no document has a stop word. */
-static struct stop_word_count *create_stop_word_count(struct search_plan *plan)
-{
-    const struct search_term *term = find_term(plan, &plan->context.index->words, STOP_WORDS_TERM);
-    if (term == NULL) return NULL;
-    struct stop_word_count *stops = arena_alloc(&plan->context.arena, sizeof(*stops));
-    *stops = (struct stop_word_count){ .cursor.postings = &term->postings };
-    return stops;
-}
-
 /* Copies the terms of the AND's latest operand, whose cursors have not moved yet. Each AND above
  * copies them again, so the copies count as expansions. */
 static enum plan_state add_proximity_operand(struct search_plan *plan, struct search_iterator *all)
@@ -249,7 +241,7 @@ static enum plan_state add_proximity_operand(struct search_plan *plan, struct se
         if (proximity->group.open_child == NULL) {
             proximity->group.open_child = create(plan, ITERATOR_OR, NULL);
             if (!all->node->proximity.counts_stop_words)
-                proximity->group.open_child->group.stops = create_stop_word_count(plan);
+                proximity->group.open_child->group.stops = stop_word_count_create(&plan->context);
             add_child(plan, proximity, proximity->group.open_child);
         }
         struct search_iterator *term = create(plan, ITERATOR_TERM, NULL);
@@ -434,7 +426,7 @@ static enum plan_state complete(struct search_plan *plan, struct search_iterator
     if (group->is_planned) return PLAN_DONE;
     enum query_kind kind = group->node->kind;
     enum plan_state state = group->node->first_child == NULL ? add_terms(plan, group)
-                            : kind == QUERY_PHRASE ? add_phrase_words(plan, group)
+                            : kind == QUERY_PHRASE           ? add_phrase_words(plan, group)
                                                    : add_operands(plan, group, is_negated);
     if (state != PLAN_DONE) return state;
 

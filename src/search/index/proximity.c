@@ -6,6 +6,7 @@
 #include "search/index/proximity.h"
 
 #include "base/heap_array.h"
+#include "search/index/stop_word_count.h"
 
 static struct posting posting_of(const struct search_iterator *term)
 {
@@ -69,22 +70,6 @@ static bool count_operands(struct iterator_context *context, struct search_itera
     return true;
 }
 
-/* Counts the stop words up to the operand's word. False: the work is used up. */
-static bool count_stop_words(struct iterator_context *context, struct stop_word_count *stops,
-                             struct posting word)
-{
-    if (stops->id != word.id) stops->count = 0;
-    stops->id = word.id;
-    struct posting target = { word.id, 0 };
-    for (;;) {
-        postings_seek(&stops->cursor, target, context->index->version, context->work);
-        if (!posting_is_below(stops->cursor.posting, word)) return true;
-        if (target.place > 0 && --*context->work <= 0) return false;
-        stops->count++;
-        target.place = stops->cursor.posting.place + 1;
-    }
-}
-
 /* Widens the window to the word at which an operand was found. */
 static void take_word(const struct iterator_context *context, struct search_iterator *near,
                       const struct search_iterator *operand)
@@ -93,7 +78,7 @@ static void take_word(const struct iterator_context *context, struct search_iter
     const struct stop_word_count *stops = operand->group.stops;
     struct posting word = first_of(operand);
     uint64_t position = word.place >> context->index->field_bits;
-    uint64_t before = position - (stops != NULL ? stops->count : 0);
+    uint64_t before = position_without_stop_words(stops, context->index, word.place);
     bool counts = stops == NULL || posting_is_below(word, stops->cursor.posting);
     if (window->fit_count == 0 || position < window->first) {
         window->first = position;
@@ -122,8 +107,7 @@ static enum iterator_answer slide(struct iterator_context *context, struct searc
         if (first_of(operand).id <= id) {
             if (!seek_operand(context, operand, id, window->from)) return ANSWER_OPEN;
             if (first_of(operand).id > id) return ANSWER_NO;
-            struct stop_word_count *stops = operand->group.stops;
-            if (stops != NULL && !count_stop_words(context, stops, first_of(operand)))
+            if (!stop_word_count_step(operand->group.stops, context, first_of(operand)))
                 return ANSWER_OPEN;
             take_word(context, near, operand);
         }

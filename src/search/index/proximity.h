@@ -15,12 +15,6 @@ struct proximity_window {
     bool has_counted;
 };
 
-/* Stop words take positions, but do not count for a slop. Each operand counts those before it. */
-struct stop_word_count {
-    struct postings_cursor cursor; /* of STOP_WORDS_TERM */
-    uint64_t id, count;
-};
-
 /* Answers for an ITERATOR_PROXIMITY. Each of its children has, as its own children, the terms of
  * one operand. An operand that has no word in the document does not count. */
 enum iterator_answer proximity_ask(struct iterator_context *context, struct search_iterator *near,

@@ -8,6 +8,7 @@
 #include "base/heap_array.h"
 #include "base/memory.h"
 #include "search/index/score_clause.h"
+#include "search/index/stop_word_count.h"
 #include "search/index/word_distance.h"
 #include <float.h>
 
@@ -125,6 +126,20 @@ static inline bool find_term_idf(struct search_scores *scores, struct score_clau
     return find_idf(scores, term, own, &term->idf);
 }
 
+static inline bool takes_position(const struct search_scores *scores,
+                                  const struct score_clause *term)
+{
+    return scores->uses_positions && term->node->kind == QUERY_WORD &&
+           term->seen_count < WORD_POSITIONS_MAX;
+}
+
+/* False: the work is used up. */
+static bool count_stop_words(struct iterator_context *context, struct score_clause *term)
+{
+    if (term->stops == NULL && term->seen_count == 0) term->stops = stop_word_count_create(context);
+    return stop_word_count_step(term->stops, context, term->iterator->term.cursor.posting);
+}
+
 /* A frequency is that in all fields, whichever the clause names. */
 static inline void count_occurrence(struct search_scores *scores, struct score_clause *term,
                                     uint64_t place)
@@ -143,8 +158,9 @@ static inline void count_occurrence(struct search_scores *scores, struct score_c
         term->parent->stem->frequency += MAX(weight / 5, 1);
         term->parent->stem->matches |= matches;
     }
-    if (scores->uses_positions && term->seen_count < WORD_POSITIONS_MAX) {
-        operand_positions_add(&scores->positions, term->operand, place >> index->field_bits);
+    if (takes_position(scores, term)) {
+        operand_positions_add(&scores->positions, term->operand,
+                              position_without_stop_words(term->stops, index, place));
         term->seen_count++;
     }
 }
@@ -153,11 +169,11 @@ static inline void count_occurrence(struct search_scores *scores, struct score_c
 static inline double share_of_term(struct search_scores *scores, struct score_clause *term)
 {
     const struct postings *postings = term->iterator->term.cursor.postings;
-    double share = term->parent->idf > 0
-                       ? score_whole_word(&scores->formula, term->idf,
-                                          postings == term->parent->whole_word, term->sum,
-                                          scores->size)
-                       : score_term(&scores->formula, term->idf, term->sum, scores->size);
+    double share =
+        term->parent->idf > 0
+            ? score_whole_word(&scores->formula, term->idf, postings == term->parent->whole_word,
+                               term->sum, scores->size)
+            : score_term(&scores->formula, term->idf, term->sum, scores->size);
     if (term->node->weight == 1) return share;
     bool is_stem = term->parent->stem != NULL &&
                    !bytes_equal(term_text(term_of_postings(postings)), term->node->text);
@@ -171,6 +187,7 @@ static enum iterator_answer ask_term(struct search_scores *scores, struct score_
     uint64_t id = scores->id, version = context->index->version;
     postings_seek(cursor, (struct posting){ id, 0 }, version, context->work);
     while (cursor->posting.id == id) {
+        if (takes_position(scores, term) && !count_stop_words(context, term)) return ANSWER_OPEN;
         count_occurrence(scores, term, cursor->posting.place);
         postings_seek(cursor, (struct posting){ id, cursor->posting.place + 1 }, version,
                       context->work);

@@ -36,12 +36,13 @@ struct score_clause {
     /* A term reads this one's cursor. Any other clause matches only if this does; it may be NULL.
      */
     struct search_iterator *iterator;
-    struct score_stem *stem; /* of SCORE_TERMS, or NULL */
+    struct score_stem *stem;       /* of SCORE_TERMS, or NULL */
+    struct stop_word_count *stops; /* of a term whose positions count, or NULL */
     /* Of an affix or fuzzy term: those of its own text, or NULL. */
     const struct postings *whole_word;
     /* Of a term, or of a whole word, and then 0 if no shard has that. NaN until it is needed. */
     double idf;
-    uint64_t next;           /* no id below this matches, of those not yet asked for */
+    uint64_t next; /* no id below this matches, of those not yet asked for */
 
     /* The children of SCORE_TERMS and SCORE_ANY_OF are a heap by `next`. */
     struct score_clause **children;

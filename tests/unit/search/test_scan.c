@@ -19,8 +19,9 @@
 enum { TAG_FIELD = TEXT_COUNT, N_FIELD, M_FIELD, VECTOR_FIELD, POINT_FIELD };
 
 /* These are followed by numbered ones, which are rare, so that terms come and go. */
-static const char *const common_words[] = { "run",   "runs",   "running", "runner", "fly",
-                                            "flies", "flying", "red",     "bored" };
+static const char *const common_words[] = { "run",    "runs", "running", "runner", "fly",  "flies",
+                                            "flying", "red",  "bored",   "the",    "there" };
+#define THE        9
 #define VOCABULARY 60
 /* A word has an English and a German stem. */
 static char words[VOCABULARY][24], stems[2][VOCABULARY][24];
@@ -72,6 +73,11 @@ static time_ms wall_ms;
 static int below(int limit)
 {
     return (int)prng_below(&prng, (uint64_t)limit);
+}
+
+static bool is_stop_word(int word)
+{
+    return strncmp(words[word], "the", 3) == 0;
 }
 
 static int random_word(void)
@@ -254,7 +260,7 @@ static void add_children(struct model_scan *scan, struct query_node *node, int c
         *link = &scan->nodes[scan->node_count++];
         **link = (struct query_node){ .kind = QUERY_WORD,
                                       .weight = 1,
-                                      .text = bytes_text(words[below(4)]),
+                                      .text = bytes_text(words[below(5) == 0 ? THE : below(4)]),
                                       .text_fields = node->text_fields };
     }
 }
@@ -272,6 +278,7 @@ static void choose_term(struct query_node *node)
     node->field = TAG_FIELD;
     node->text = bytes_text(words[word]);
     node->match = below(3) == 0 ? (enum term_match)(1 + below(5)) : MATCH_EXACT;
+    node->skips_stop_words = node->kind == QUERY_WORD && node->match != MATCH_EXACT && below(2);
     if (node->match == MATCH_PATTERN) choose_pattern(node);
     if (node->match == MATCH_FUZZY) node->edit_count = (uint8_t)(1 + below(SEARCH_EDITS_MAX));
     if (node->match == MATCH_SUFFIX || node->match == MATCH_INFIX)
@@ -364,17 +371,19 @@ static void choose_request(struct model_scan *scan)
 
 static size_t edit_distance(const char *a, const char *b)
 {
-    size_t row[24], size = strlen(b);
-    for (size_t j = 0; j <= size; j++) row[j] = j;
-    for (; *a != 0; a++) {
-        size_t diagonal = row[0]++;
-        for (size_t j = 1; j <= size; j++) {
-            size_t replaced = diagonal + (*a != b[j - 1]);
-            diagonal = row[j];
-            row[j] = MIN(replaced, MIN(row[j], row[j - 1]) + 1);
+    size_t table[24][24], a_size = strlen(a), b_size = strlen(b);
+    for (size_t i = 0; i <= a_size; i++) {
+        for (size_t j = 0; j <= b_size; j++) {
+            size_t best = i + j;
+            if (i > 0 && j > 0)
+                best = MIN(table[i - 1][j - 1] + (a[i - 1] != b[j - 1]),
+                           MIN(table[i - 1][j], table[i][j - 1]) + 1);
+            if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1])
+                best = MIN(best, table[i - 2][j - 2] + 1);
+            table[i][j] = best;
         }
     }
-    return row[size];
+    return table[a_size][b_size];
 }
 
 static bool text_matches(const struct query_node *node, const char *word)
@@ -402,10 +411,14 @@ static bool matches_at(const struct query_node *node, const struct model_doc *do
     }
     const char *word = words[doc->words[at]];
     const char *stem = stems[doc->is_german && definition->language_field.size > 0][doc->words[at]];
-    bool is_stemmed = doc->fields[at] != 1 && strlen(word) >= WORDS_STEMMED_SIZE_MIN;
-    return (node->text_fields.bits[0] >> doc->fields[at] & 1) &&
-           (text_matches(node, word) || bytes_equal(node->stem, bytes_text(word)) ||
-            (is_stemmed && bytes_equal(node->stem, bytes_text(stem))));
+    if (!(node->text_fields.bits[0] >> doc->fields[at] & 1)) return false;
+    if (is_stop_word(doc->words[at]))
+        return node->skips_stop_words ? bytes_equal(node->text, bytes_text(word))
+                                      : text_matches(node, word);
+    if (text_matches(node, word)) return true;
+    return doc->fields[at] != 1 &&
+           (bytes_equal(node->stem, bytes_text(word)) ||
+            (strlen(word) >= WORDS_STEMMED_SIZE_MIN && bytes_equal(node->stem, bytes_text(stem))));
 }
 
 /* Whether a word that the clause seeks stands at this position. */
@@ -413,9 +426,15 @@ static bool has_word_at(const struct query_node *node, const struct model_doc *d
 {
     if (node->kind == QUERY_WORD) return matches_at(node, doc, at);
     if (node->kind == QUERY_NOT || node->kind == QUERY_OPTIONAL) return false;
+    bool has_other_word = false;
     for (const struct query_node *child = node->first_child; child; child = child->next) {
         struct query_node word = *child;
-        if (node->kind == QUERY_PHRASE) word.text_fields = node->text_fields;
+        if (node->kind == QUERY_PHRASE) {
+            word.text_fields = node->text_fields;
+            bool is_stop = bytes_equal(word.text, BYTES("the"));
+            has_other_word |= !is_stop;
+            if (is_stop && (has_other_word || child->next != NULL)) continue;
+        }
         if (has_word_at(&word, doc, at)) return true;
     }
     return false;
@@ -433,15 +452,16 @@ static bool is_near(const struct query_node *node, const struct model_doc *doc)
 {
     if (!query_has_proximity(node) || doc->word_count == 0) return true;
     for (size_t start = 0; start < doc->word_count; start++) {
-        size_t count = 0, end = start;
+        size_t count = 0, word_count = 0, end = start;
         for (const struct query_node *child = node->first_child; child; child = child->next) {
             if (find_word(child, doc, 0) == doc->word_count) continue;
             size_t at = find_word(child, doc, node->proximity.is_in_order ? end : start);
             if (at == doc->word_count) return false;
             end = MAX(end, at + 1);
-            count++;
+            count += !is_stop_word(doc->words[at]);
         }
-        if (end - start <= count + node->proximity.slop) return true;
+        for (size_t at = start; at < end; at++) word_count += !is_stop_word(doc->words[at]);
+        if (word_count <= count + node->proximity.slop) return true;
     }
     return false;
 }

@@ -111,6 +111,11 @@ static void put_text(int key, const char *value)
     put_hash(key, hash);
 }
 
+static bool is_followed_by_stop_word(int at)
+{
+    return at % 3 == 1;
+}
+
 static void store(int key)
 {
     const struct model_doc *doc = &docs[key];
@@ -119,7 +124,8 @@ static void store(int key)
     for (int field = 0; field < TEXT_COUNT; field++, buffer_clear(&value)) {
         for (int i = 0; i < doc->word_count; i++)
             if (doc->fields[i] == field)
-                buffer_printf(&value, "%s the ", words[doc->words[i]].text);
+                buffer_printf(&value, "%s %s", words[doc->words[i]].text,
+                              is_followed_by_stop_word(i) ? "the " : "");
         if (value.size > 0) put_field(&hash, field_names[field], buffer_bytes(&value));
     }
     for (int i = 0; i < VOCABULARY; i++)
@@ -209,7 +215,7 @@ static double term_share(const struct model_doc *doc, double f, double n)
     if (request->scorer == SCORER_BM25) return idf * f / (f + 0.6 + 0.6 * mean);
     if (request->scorer != SCORER_BM25STD) return idf * f;
     idf = n == 0 ? 1 : log((all + 1) / (n + 0.5));
-    return idf * 2.2 * f / (f + 0.6 + 0.6 * length_of(doc) / mean);
+    return idf * 2.2 * f / (f + 0.3 + 0.9 * length_of(doc) / mean);
 }
 
 static void add_value(struct model_share *share, double value, bool takes_best)
@@ -218,11 +224,28 @@ static void add_value(struct model_share *share, double value, bool takes_best)
     share->matches = true;
 }
 
-static double word_share(const struct model_doc *doc, int word, struct bytes stem)
+static int count_docs(int word, struct bytes stem)
 {
     int n = 0;
     for (int key = 0; key < KEYS; key++) n += frequency_of(&docs[key], word, stem, 7) > 0;
-    return term_share(doc, frequency_of(doc, word, stem, 7), n);
+    return n;
+}
+
+static double word_share(const struct model_doc *doc, int word, struct bytes stem)
+{
+    return term_share(doc, frequency_of(doc, word, stem, 7), count_docs(word, stem));
+}
+
+/* A prefix that is a word itself gives its idf to all its words, and ranks that one first. */
+static double own_share(const struct query_node *node, const struct model_doc *doc, int word)
+{
+    int whole = 0;
+    while (whole < VOCABULARY && !is_text(node->text, words[whole].text)) whole++;
+    int n = count_docs(whole, BYTES_EMPTY);
+    if (node->match == MATCH_EXACT || request->scorer != SCORER_BM25STD || n == 0)
+        return word_share(doc, word, BYTES_EMPTY);
+    double share = term_share(doc, frequency_of(doc, word, BYTES_EMPTY, 7), n);
+    return word == whole ? share + log((statistics.doc_count + 1) / (n + 0.5)) / 2 : share / 4.4;
 }
 
 static bool is_sought(const struct query_node *node, int word)
@@ -240,9 +263,10 @@ static struct model_share share_of_word(const struct query_node *node, const str
         bool is_own = is_sought(node, word) || is_text(node->stem, words[word].text);
         bool is_in_stem = node->stem.size > 0 && is_text(node->stem, words[word].stem);
         if (!is_own && !is_in_stem) continue;
-        if (frequency_of(doc, word, BYTES_EMPTY, is_own ? fields : fields & 5) == 0) continue;
+        if (frequency_of(doc, word, BYTES_EMPTY, is_sought(node, word) ? fields : fields & 5) == 0)
+            continue;
         double weight = is_sought(node, word) ? node->weight : 1;
-        if (is_own) add_value(&share, weight * word_share(doc, word, BYTES_EMPTY), takes_best);
+        if (is_own) add_value(&share, weight * own_share(node, doc, word), takes_best);
         for (int i = 0; i < doc->word_count; i++) share.positions[i] |= doc->words[i] == word;
     }
     if (node->stem.size > 0 && frequency_of(doc, -1, node->stem, fields) > 0)
@@ -268,6 +292,7 @@ static bool has_phrase(const struct query_node *node, const struct model_doc *do
         const struct query_node *word = node->first_child;
         for (int at = start; word != NULL && at < doc->word_count; at++, word = word->next)
             if (!is_sought(word, doc->words[at]) ||
+                (word->next != NULL && is_followed_by_stop_word(at)) ||
                 !(node->text_fields.bits[0] >> doc->fields[at] & 1))
                 break;
         if (word == NULL) return true;
@@ -368,7 +393,7 @@ static void print_clause(int depth)
     if (choice == 1) buffer_printf(&text, "@v:[VECTOR_RANGE %d $v]", below(300));
     if (choice == 2) buffer_printf(&text, "@g:{%s | %.2s*}", word, other);
     if (choice == 3) buffer_printf(&text, "%s\"%s %s\"", scope, word, other);
-    if (choice == 4) buffer_printf(&text, "%s%.2s*", scope, word);
+    if (choice == 4) buffer_printf(&text, "%s%.*s*", scope, 2 + below(2), word);
     if (choice >= 5 && choice <= 8) buffer_printf(&text, "%s%s", scope, word);
     if (choice == 9 || choice == 10) {
         buffer_append_text(&text, choice == 9 ? "-" : "~");
@@ -520,7 +545,7 @@ static double best_score(const char *query, const char *options)
 /* The best document is the one word alone, so that the rest of BM25STD is known. */
 static void check_common_word(double all, double some, double mean_length, double tolerance)
 {
-    double wanted = 0.5 * log((all + 1) / (some + 0.5)) * 2.2 / (1.6 + 0.6 / mean_length);
+    double wanted = 0.5 * log((all + 1) / (some + 0.5)) * 2.2 / (1.3 + 0.9 / mean_length);
     double found = best_score("common", "WITHSCORES SCORER BM25STD INKEYS 1 k00001");
     ck_assert_double_eq_tol(found / wanted, 1, tolerance);
 }
@@ -585,7 +610,7 @@ TEST(long_texts_and_wide_clauses_are_scored_in_short_steps)
     buffer_append_byte(&text, '\0');
     put_text(0, text.data);
     ck_assert_double_eq(best_score("la ~xy*", "WITHSCORES SCORER DISMAX"), 50002);
-    ck_assert_double_eq(best_score("la xy7", "WITHSCORES"), 0.5 * 50002 / 50001);
+    ck_assert_double_eq(best_score("la xy7", "WITHSCORES SCORER TFIDF"), 0.5 * 50002 / 50001);
 
     ck_assert(isnan(best_score("la ~xy* ~*xy*", "WITHSCORES")));
     ck_assert_ptr_nonnull(strstr(error.text, "more than 100000"));

@@ -30,6 +30,9 @@ static int distance(const struct spelling *a, int i, const struct spelling *b, i
     if (i == a->count || j == b->count) return a->count - i + b->count - j;
     int replaced = distance(a, i + 1, b, j + 1) + (a->letters[i] != b->letters[j]);
     int deleted = distance(a, i + 1, b, j) + 1, inserted = distance(a, i, b, j + 1) + 1;
+    if (i + 1 < a->count && j + 1 < b->count && a->letters[i] == b->letters[j + 1] &&
+        a->letters[i + 1] == b->letters[j])
+        replaced = MIN(replaced, distance(a, i + 2, b, j + 2) + 1);
     return MIN(replaced, MIN(deleted, inserted));
 }
 
