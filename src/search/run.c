@@ -41,6 +41,8 @@ struct search_run {
     /* Both are owned, or NULL. The source takes the place of the scan, or with KNN follows it. */
     struct aggregation *aggregation;
     struct row_source *source;
+    /* Owned. FT.HYBRID begins both its scans at one moment, and this one waits for the first. */
+    struct search_scan *second_scan;
     bool has_all_rows;             /* the aggregation needs no source any more */
     struct query_profile *profile; /* borrowed; NULL: the run is not measured */
 
@@ -62,6 +64,7 @@ static void count_request(struct search_run *run)
 {
     struct search_catalog *catalog = run->entry->catalog;
     run->request_bytes = run->request->arena.bytes;
+    if (run->request->second != NULL) run->request_bytes += run->request->second->arena.bytes;
     catalog->request_bytes += run->request_bytes;
     tell_memory(run);
     if (run->request_bytes > SEARCH_SMALL_SIZE_MAX &&
@@ -90,11 +93,12 @@ static void end_scan(struct search_run *run)
 {
     row_source_destroy(run->source);
     search_scan_destroy(run->scan);
+    search_scan_destroy(run->second_scan);
     tag_walk_destroy(run->tags);
     term_counts_destroy(run->counts);
     run->counts = NULL;
     run->source = NULL;
-    run->scan = NULL;
+    run->scan = run->second_scan = NULL;
     run->tags = NULL;
     set_scan_bytes(run, 0);
     upkeep_account(run->entry); /* the scan may have kept the index from being tidied */
@@ -231,11 +235,13 @@ static struct search_scope scope_of(const struct search_run *run)
 
 static void begin_source(struct search_run *run)
 {
+    const struct search_request *request = run->request;
+    if (request->second != NULL && run->second_scan == NULL) request = request->second;
     int64_t before = memory_used_by_thread();
     run->source = row_source_create(&(struct source_options){ .aggregation = run->aggregation,
                                                               .index = run->entry->derived->index,
                                                               .stale = &run->entry->derived->stale,
-                                                              .request = run->request,
+                                                              .request = request,
                                                               .scope = scope_of(run),
                                                               .nearest = run->scan });
     count_scan(run, before);
@@ -243,7 +249,8 @@ static void begin_source(struct search_run *run)
 
 static void begin_scan(struct search_run *run)
 {
-    if (run->aggregation != NULL && !run->request->has_knn) {
+    bool is_hybrid = run->aggregation != NULL && run->request->second != NULL;
+    if (run->aggregation != NULL && !run->request->has_knn && !is_hybrid) {
         begin_source(run);
         return;
     }
@@ -255,6 +262,9 @@ static void begin_scan(struct search_run *run)
         run->tags = tag_walk_create(run->entry->derived->index, run->tag_field, &scope);
     else
         run->scan = search_scan_create(run->entry->derived->index, run->request, &scope);
+    if (is_hybrid)
+        run->second_scan =
+            search_scan_create(run->entry->derived->index, run->request->second, &scope);
     count_scan(run, before);
 }
 
@@ -288,6 +298,17 @@ static enum run_state step_terms(struct search_run *run, int64_t *work, struct s
     return state_of(state);
 }
 
+static void begin_second_scan(struct search_run *run)
+{
+    int64_t before = memory_used_by_thread();
+    row_source_destroy(run->source);
+    search_scan_destroy(run->scan);
+    run->source = NULL;
+    run->scan = run->second_scan;
+    run->second_scan = NULL;
+    count_scan(run, before);
+}
+
 /* An aggregation's memory has a limit of its own, and does not count as that of the scan. */
 static enum run_state step_source(struct search_run *run, int64_t *work, struct search_error *error)
 {
@@ -296,6 +317,10 @@ static enum run_state step_source(struct search_run *run, int64_t *work, struct 
     enum scan_state state = row_source_step(run->source, work, error);
     count_scan(run, before + (int64_t)space->bytes);
     if (state != SCAN_DONE) return state_of(state);
+    if (run->second_scan != NULL) {
+        begin_second_scan(run);
+        return RUN_MORE;
+    }
     if (run->profile != NULL) run->profile->match_count = row_source_match_count(run->source);
     end_scan(run);
     list_remove(&run->large_link);

@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "search/aggregate/collector.h"
 #include "search/aggregate/functions.h"
+#include "search/aggregate/fusion.h"
 
 struct aggregation {
     struct workspace space;
@@ -22,6 +23,7 @@ struct aggregation {
     struct collector *source, *target;
     size_t source_at;
     uint64_t total;
+    struct fusion fusion; /* in the second stage of FT.HYBRID */
 
     bool is_part;
     const uint8_t *loose_slots; /* borrowed */
@@ -60,6 +62,7 @@ static void forget_rows(struct aggregation *aggregation)
     collector_destroy(aggregation->target);
     aggregation->source = aggregation->target = NULL;
     forget_loose_keys(aggregation);
+    fusion_fini(&aggregation->fusion);
     workspace_release(&aggregation->space, &aggregation->part);
     workspace_release(&aggregation->space, &aggregation->loose_values);
 }
@@ -86,10 +89,11 @@ struct aggregation *aggregation_create(const struct search_definition *definitio
     struct aggregate_pipeline *pipeline = &aggregation->pipeline;
     *space = (struct workspace){ .quota = options->quota, .hash_key = options->hash_key };
     space->has_older_member = options->has_older_member;
-    aggregation->loose_arena.space = space;
+    aggregation->loose_arena.space = aggregation->fusion.arena.space = space;
     prng_init(&aggregation->prng, options->seed);
-    *request =
-        aggregate_pipeline_init(pipeline, space, definition, argv, argc, options->default_dialect);
+    *request = options->is_hybrid ? hybrid_pipeline_init(pipeline, space, definition, argv, argc)
+                                  : aggregate_pipeline_init(pipeline, space, definition, argv, argc,
+                                                            options->default_dialect);
     aggregation->values =
         row_arena_alloc(&pipeline->arena, pipeline->slot_count_max * sizeof(struct datum));
     if (!space->has_failed) aggregation_rewind(aggregation);
@@ -124,7 +128,8 @@ struct workspace *aggregation_workspace(struct aggregation *aggregation)
 void aggregation_make_part(struct aggregation *aggregation, const uint8_t *loose_slots)
 {
     aggregation->is_part = true;
-    aggregation->loose_slots = loose_slots;
+    /* A key of FT.HYBRID has a row for each search, and its fusion drops repeated ones. */
+    aggregation->loose_slots = aggregation->pipeline.is_hybrid ? NULL : loose_slots;
 }
 
 enum scan_state aggregation_end_slice(struct aggregation *aggregation, bool is_done,
@@ -240,19 +245,36 @@ enum scan_state aggregation_merge(struct aggregation *aggregation, struct bytes 
 
 /* ---- The later stages ---- */
 
+/* Returns the row's order. Its slots are `values`. */
+static struct bytes read_row(struct aggregation *aggregation, size_t index)
+{
+    struct datum *values = aggregation_begin_row(aggregation);
+    struct bytes order = collector_row_at(aggregation->source, index, values);
+    for (size_t i = 0; i < aggregation->last_step->slot_count; i++)
+        workspace_spend(&aggregation->space, values[i].bytes.size);
+    return order;
+}
+
 /* True when the source is used up. */
 static bool pass_rows(struct aggregation *aggregation, int64_t *work)
 {
     struct collector *source = aggregation->source;
+    const struct aggregate_pipeline *pipeline = &aggregation->pipeline;
+    struct fusion *fusion = &aggregation->fusion;
+    bool fuses = pipeline->is_hybrid && aggregation->first_step == pipeline->steps + 1;
     while (source != NULL && aggregation->source_at < collector_row_count(source)) {
         if (*work <= 0 || aggregation->space.has_failed) return false;
-        struct datum *values = aggregation_begin_row(aggregation);
-        struct bytes order = collector_row_at(source, aggregation->source_at++, values);
-        for (size_t i = 0; i < aggregation->last_step->slot_count; i++)
-            workspace_spend(&aggregation->space, values[i].bytes.size);
-        if (evaluate(aggregation)) collect(aggregation, order);
+        bool ranks = fuses && fusion->ranked_count < collector_row_count(source);
+        struct bytes order =
+            read_row(aggregation, ranks ? fusion->ranked_count : aggregation->source_at++);
+        if (ranks)
+            fusion_rank(fusion, &pipeline->rule, aggregation->values);
+        else if (fuses ? fusion_combine(fusion, pipeline, aggregation->values)
+                       : evaluate(aggregation))
+            collect(aggregation, order);
         workspace_end_row(&aggregation->space, work);
     }
+    if (fuses) fusion_fini(fusion);
     collector_destroy(source);
     aggregation->source = NULL;
     return !aggregation->space.has_failed;

@@ -19,6 +19,7 @@ struct aggregation_options {
     struct hash_key hash_key;
     uint64_t seed; /* of RANDOM_SAMPLE */
     unsigned default_dialect;
+    bool is_hybrid;        /* the arguments are those of FT.HYBRID */
     bool has_older_member; /* Only for 0.6: see struct workspace */
 };
 

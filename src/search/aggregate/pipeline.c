@@ -10,6 +10,7 @@
 #include "search/arguments.h"
 
 #define DEFAULT_SORTED_COUNT 10
+#define DEFAULT_HYBRID_COUNT 10
 #define DEFAULT_CURSOR_COUNT 1000
 #define ANY_COUNT            ((uint64_t)INT64_MAX)
 /* An upper bound on the memory of an operand or operator, and of a step, load or column. */
@@ -21,6 +22,8 @@ struct pipeline_reader {
     struct aggregate_pipeline *pipeline;
     const struct search_definition *definition;
     struct search_request *request;
+    struct hybrid_clauses *hybrid; /* NULL for FT.AGGREGATE */
+    bool has_load;
     struct expression_scope scope;
     size_t item_count;   /* of loads, columns and slots, which SEARCH_COLUMNS_MAX limits */
     uint32_t slot_count; /* since the last GROUPBY */
@@ -172,11 +175,24 @@ static struct pipeline_load *find_form(struct pipeline_reader *reader,
     return &pipeline->loads[column->loads[form]];
 }
 
+/* Returns the score of FT.HYBRID that has this name, or -1. */
+static ptrdiff_t find_hybrid_score(const struct hybrid_clauses *hybrid, struct bytes name)
+{
+    if (hybrid == NULL || name.size == 0) return -1;
+    for (ptrdiff_t i = 0; i < HYBRID_SCORE_COUNT; i++)
+        if (bytes_equal(hybrid->score_names[i], name)) return i;
+    bool is_combined =
+        bytes_equal(name, BYTES("__score")) || bytes_equal(name, BYTES("__combined_score"));
+    return is_combined ? HYBRID_COMBINED : -1;
+}
+
 /* Finds what RETURN would give for this identifier. */
 static struct pipeline_load resolve(const struct pipeline_reader *reader, struct bytes identifier)
 {
     const struct search_definition *definition = reader->definition;
     const struct search_request *request = reader->request;
+    ptrdiff_t score = find_hybrid_score(reader->hybrid, identifier);
+    if (score >= 0) return (struct pipeline_load){ .kind = LOAD_FUSED, .index = score };
     for (size_t i = 0; i < request->distance_count; i++)
         if (bytes_equal(request->distances[i]->distance_name, identifier))
             return (struct pipeline_load){ .kind = LOAD_DISTANCE, .index = (ptrdiff_t)i };
@@ -247,6 +263,7 @@ static bool read_load(struct pipeline_reader *reader)
     struct arguments *arguments = &reader->arguments;
     if (reader->has_grouped)
         return arguments_fail(arguments, "LOAD cannot follow GROUPBY, whose rows have no keys");
+    reader->has_load = true;
     if (arguments_accept(arguments, "*")) {
         struct pipeline_load all = { .kind = LOAD_ALL_FIELDS, .index = -1 };
         if (reader->has_all_fields) return true;
@@ -485,6 +502,8 @@ static bool read_cursor(struct pipeline_reader *reader)
     struct aggregate_pipeline *pipeline = reader->pipeline;
     struct arguments *arguments = &reader->arguments;
     uint64_t count = 0, idle_ms = 0;
+    if (reader->hybrid != NULL)
+        return arguments_fail(arguments, "FT.HYBRID does not have WITHCURSOR");
     for (;;) {
         if (arguments_accept(arguments, "COUNT")) {
             if (!arguments_integer(arguments, "COUNT", 0, SEARCH_ROWS_MAX, &count)) return false;
@@ -504,6 +523,13 @@ static bool read_cursor(struct pipeline_reader *reader)
 static bool read_scores(struct pipeline_reader *reader)
 {
     return reader->request->has_scores;
+}
+
+/* NOSORT allows any order, and so also that of the combined score. */
+static bool read_no_sort(struct pipeline_reader *reader)
+{
+    return reader->hybrid != NULL ||
+           arguments_fail(&reader->arguments, "Unknown argument `NOSORT`");
 }
 
 static const struct pipeline_word {
@@ -527,6 +553,7 @@ static const struct pipeline_word {
     { "COUNT", .value_count = 1 },
     { "MAXIDLE", .value_count = 1 },
     { "ADDSCORES", .read = read_scores },
+    { "NOSORT", .read = read_no_sort },
     { "PARAMS", .has_list = true, .is_of_request = true },
     { "INKEYS", .has_list = true, .is_of_request = true },
     { "INFIELDS", .has_list = true, .is_of_request = true },
@@ -589,6 +616,69 @@ static struct bytes *select_options(struct arguments arguments, size_t *steps_si
     return options;
 }
 
+/* ---- FT.HYBRID ---- */
+
+static bool add_fixed_sort(struct pipeline_reader *reader, struct row_key first,
+                           struct row_key second)
+{
+    struct pipeline_step *step = add_step(reader, PIPE_SORT);
+    step->keys = row_arena_alloc(&reader->pipeline->arena, 2 * sizeof(*step->keys));
+    if (step->keys == NULL) return false;
+    step->keys[step->key_count++] = first;
+    step->keys[step->key_count++] = second;
+    reader->has_collected = true;
+    return true;
+}
+
+static bool show(struct pipeline_reader *reader, struct bytes name)
+{
+    return name.size == 0 || find_column(reader, name) != NULL ||
+           add_load(reader, name, resolve(reader, name)) != NULL;
+}
+
+/* The first step collects the rows of both searches in the order that fusion.h needs, since a
+ * missing distance comes last. The second sorts the combined rows. Their slots have no names. */
+static bool begin_hybrid_rows(struct pipeline_reader *reader)
+{
+    static const struct pipeline_load loads[] = {
+        [HYBRID_SLOT_KEY] = { .kind = LOAD_KEY, .time = LOAD_EARLY, .index = -1 },
+        [HYBRID_SLOT_DISTANCE] = { .kind = LOAD_DISTANCE, .time = LOAD_EARLY, .index = 0 },
+        [HYBRID_SLOT_SCORE] = { .kind = LOAD_SCORE, .time = LOAD_EARLY, .index = -1 },
+        [HYBRID_SLOT_COMBINED] = { .kind = LOAD_FUSED,
+                                   .time = LOAD_NEVER,
+                                   .index = HYBRID_COMBINED },
+    };
+    for (size_t i = 0; i < COUNT_OF(loads); i++)
+        if (add_load(reader, BYTES("__key"), loads[i]) == NULL) return false;
+    reader->pipeline->column_count = 0;
+    for (size_t i = 0; i < HYBRID_SCORE_COUNT; i++)
+        if (!show(reader, reader->hybrid->score_names[i])) return false;
+    return add_fixed_sort(reader, (struct row_key){ .slot = HYBRID_SLOT_DISTANCE },
+                          (struct row_key){ .slot = HYBRID_SLOT_SCORE, .is_descending = true }) &&
+           add_fixed_sort(reader,
+                          (struct row_key){ .slot = HYBRID_SLOT_COMBINED, .is_descending = true },
+                          (struct row_key){ .slot = HYBRID_SLOT_KEY });
+}
+
+/* Without GROUPBY, the reply is a page of documents, as that of FT.SEARCH is. */
+static bool end_hybrid_rows(struct pipeline_reader *reader)
+{
+    struct aggregate_pipeline *pipeline = reader->pipeline;
+    uint64_t row_count = 0;
+    bool has_page = false;
+    for (size_t i = 0; i < pipeline->step_count && pipeline->steps[i].kind != PIPE_GROUP; i++) {
+        if (pipeline->steps[i].end == ANY_COUNT) continue;
+        row_count = MAX(row_count, pipeline->steps[i].end);
+        has_page = true;
+    }
+    pipeline->is_hybrid = true;
+    pipeline->rule = reader->hybrid->rule;
+    hybrid_choose_windows(&pipeline->rule, reader->request, row_count);
+    if (reader->has_grouped) return true;
+    if (!has_page) add_sort(reader)->end = DEFAULT_HYBRID_COUNT;
+    return reader->has_load || (show(reader, BYTES("__key")) && show(reader, BYTES("__score")));
+}
+
 /* ---- The whole pipeline ---- */
 
 /* Rows begin with their distances and their score. Across shards, only the merge shows which rows
@@ -638,7 +728,7 @@ static bool read_steps(struct pipeline_reader *reader, size_t size)
     if (size > SEARCH_QUERY_SIZE_MAX)
         return search_fail(arguments->error, "The steps exceed %zu bytes",
                            (size_t)SEARCH_QUERY_SIZE_MAX);
-    if (!begin_rows(reader)) return false;
+    if (!(reader->hybrid != NULL ? begin_hybrid_rows : begin_rows)(reader)) return false;
     for (size_t step_count = 0; arguments_left(arguments) > 0;) {
         size_t at = arguments->at;
         const struct pipeline_word *word = skip_word(arguments);
@@ -651,6 +741,7 @@ static bool read_steps(struct pipeline_reader *reader, size_t size)
             return arguments_fail(arguments, "There are more than %d steps", SEARCH_STEPS_MAX);
         if (!word->read(reader)) return false;
     }
+    if (reader->hybrid != NULL && !end_hybrid_rows(reader)) return false;
     end_steps(reader);
     struct aggregate_pipeline *pipeline = reader->pipeline;
     /* Parsed paths take up to 32 bytes for each of theirs. */
@@ -669,11 +760,21 @@ static struct arguments arguments_of(const struct bytes *argv, size_t argc,
     };
 }
 
-struct search_request *aggregate_pipeline_init(struct aggregate_pipeline *pipeline,
-                                               struct workspace *space,
-                                               const struct search_definition *definition,
-                                               const struct bytes *argv, size_t argc,
-                                               unsigned default_dialect)
+/* The first pass. With `hybrid`, it reads the clauses of FT.HYBRID first. */
+static struct bytes *begin_reading(struct arguments *arguments, struct hybrid_clauses *hybrid,
+                                   size_t *steps_size)
+{
+    if (hybrid != NULL) {
+        arguments->at = 0;
+        if (!hybrid_read_clauses(arguments, hybrid)) return NULL;
+    }
+    return select_options(*arguments, steps_size);
+}
+
+static struct search_request *init(struct aggregate_pipeline *pipeline, struct workspace *space,
+                                   const struct search_definition *definition,
+                                   const struct bytes *argv, size_t argc, unsigned default_dialect,
+                                   struct hybrid_clauses *hybrid)
 {
     *pipeline = (struct aggregate_pipeline){ .arena.space = space };
     struct search_error error = { "" };
@@ -681,14 +782,16 @@ struct search_request *aggregate_pipeline_init(struct aggregate_pipeline *pipeli
         .arguments = arguments_of(argv, argc, &error),
         .pipeline = pipeline,
         .definition = definition,
+        .hybrid = hybrid,
         .scope = { .find_slot = find_slot, .context = &reader, .error = &error },
         .last_sort = -1,
     };
     size_t size = 0;
-    struct bytes *options = select_options(reader.arguments, &size);
-    if (options != NULL)
-        reader.request =
-            search_request_create(definition, options, argc, default_dialect == 1, &error);
+    struct bytes *options = begin_reading(&reader.arguments, hybrid, &size);
+    if (options != NULL && hybrid != NULL)
+        reader.request = hybrid_request_create(definition, hybrid, options, argc, &error);
+    else if (options != NULL)
+        reader.request = search_request_create(definition, options, argc, default_dialect, &error);
     memory_free(options);
     if (reader.request == NULL || !read_steps(&reader, size)) {
         workspace_fail(space, "%s", error.text);
@@ -698,6 +801,23 @@ struct search_request *aggregate_pipeline_init(struct aggregate_pipeline *pipeli
     unsigned dialect = reader.request->dialect;
     pipeline->has_all_matches = (dialect != 0 ? dialect : default_dialect) >= 3;
     return reader.request;
+}
+
+struct search_request *aggregate_pipeline_init(struct aggregate_pipeline *pipeline,
+                                               struct workspace *space,
+                                               const struct search_definition *definition,
+                                               const struct bytes *argv, size_t argc,
+                                               unsigned default_dialect)
+{
+    return init(pipeline, space, definition, argv, argc, default_dialect, NULL);
+}
+
+struct search_request *hybrid_pipeline_init(struct aggregate_pipeline *pipeline,
+                                            struct workspace *space,
+                                            const struct search_definition *definition,
+                                            const struct bytes *argv, size_t argc)
+{
+    return init(pipeline, space, definition, argv, argc, 2, &(struct hybrid_clauses){ 0 });
 }
 
 void aggregate_pipeline_fini(struct aggregate_pipeline *pipeline)
@@ -722,4 +842,16 @@ void aggregate_pipeline_peek(const struct bytes *argv, size_t argc, time_ms *tim
     struct bytes *options = select_options(arguments_of(argv, argc, &ignored), &size);
     if (options != NULL) search_request_peek(options, argc, timeout_ms, takes_some_shards);
     memory_free(options);
+}
+
+/* The last argument of the clauses stands where FT.AGGREGATE has its query. */
+void hybrid_pipeline_peek(const struct bytes *argv, size_t argc, time_ms *timeout_ms,
+                          bool *takes_some_shards)
+{
+    struct search_error ignored;
+    struct hybrid_clauses clauses;
+    struct arguments arguments = { .argv = argv, .count = argc, .error = &ignored };
+    if (!hybrid_read_clauses(&arguments, &clauses)) return;
+    size_t last = clauses.argument_count - 1;
+    aggregate_pipeline_peek(argv + last, argc - last, timeout_ms, takes_some_shards);
 }

@@ -7,7 +7,7 @@
 
 #include "search/aggregate/expression.h"
 #include "search/aggregate/reducers.h"
-#include "search/query/request.h"
+#include "search/query/hybrid.h"
 #include "types/json/path.h"
 
 enum load_kind {
@@ -15,6 +15,7 @@ enum load_kind {
     LOAD_KEY,
     LOAD_SCORE,
     LOAD_DISTANCE,
+    LOAD_FUSED, /* a score of FT.HYBRID, which fusion.h sets; `index` is its enum hybrid_score */
     LOAD_NUMBER,
     /* The index does not have the following ones, so they are read from the key. */
     LOAD_INDEXED, /* a field's values, as the index reads them */
@@ -78,6 +79,10 @@ struct pipeline_column {
     struct column_traits traits;
 };
 
+/* The first slots of FT.HYBRID. A row of the text search has no distance, and one of the vector
+ * search has no score. */
+enum { HYBRID_SLOT_KEY, HYBRID_SLOT_DISTANCE, HYBRID_SLOT_SCORE, HYBRID_SLOT_COMBINED };
+
 /* The arrays are owned, and all else lies in the arena. */
 struct aggregate_pipeline {
     struct row_arena arena;
@@ -89,6 +94,9 @@ struct aggregate_pipeline {
     size_t column_count;
     uint32_t slot_count_max;
     bool has_all_matches; /* of a JSON path, as an array: from dialect 3 on */
+
+    bool is_hybrid; /* the rows are combined by this rule after the first step */
+    struct hybrid_rule rule;
 
     bool has_cursor;
     uint64_t cursor_count, cursor_idle_ms;
@@ -102,9 +110,16 @@ struct search_request *aggregate_pipeline_init(struct aggregate_pipeline *pipeli
                                                const struct search_definition *definition,
                                                const struct bytes *argv, size_t argc,
                                                unsigned default_dialect);
+/* The same for FT.HYBRID, from SEARCH on. */
+struct search_request *hybrid_pipeline_init(struct aggregate_pipeline *pipeline,
+                                            struct workspace *space,
+                                            const struct search_definition *definition,
+                                            const struct bytes *argv, size_t argc);
 void aggregate_pipeline_fini(struct aggregate_pipeline *pipeline);
 /* Is to FT.AGGREGATE what search_request_peek is to FT.SEARCH. */
 void aggregate_pipeline_peek(const struct bytes *argv, size_t argc, time_ms *timeout_ms,
                              bool *takes_some_shards);
+void hybrid_pipeline_peek(const struct bytes *argv, size_t argc, time_ms *timeout_ms,
+                          bool *takes_some_shards);
 
 #endif

@@ -39,7 +39,7 @@ struct source_row {
 
 struct row_source *row_source_create(const struct source_options *options)
 {
-    ensure(options->request->has_knn == (options->nearest != NULL));
+    ensure(!options->request->has_knn || options->nearest != NULL);
     struct row_source *source = memory_alloc_zero(sizeof(*source));
     source->options = *options;
     source->pipeline = aggregation_pipeline(options->aggregation);
@@ -256,6 +256,8 @@ static struct datum number_or_missing(double number)
 static struct datum load_distance(struct row_source *source, const struct source_row *row,
                                   size_t index)
 {
+    /* The text search of FT.HYBRID has no distance. */
+    if (index >= source->options.request->distance_count) return (struct datum){ 0 };
     if (row->matches == NULL) return number_or_missing(row->distances[index]);
     int64_t work = 0;
     double distance = matches_distance(row->matches, row->doc, index, &work);
@@ -271,9 +273,11 @@ static struct datum load_value(struct row_source *source, const struct pipeline_
         return (struct datum){ 0 };
     source->space->unfinished.size = 0;
     switch (load->kind) {
-    case LOAD_ABSENT: return (struct datum){ 0 };
+    case LOAD_ABSENT:
+    case LOAD_FUSED: return (struct datum){ 0 };
     case LOAD_KEY: return datum_text(doc_key(row->doc));
-    case LOAD_SCORE: return datum_number(row->score);
+    case LOAD_SCORE:
+        return number_or_missing(source->options.request->has_scores ? row->score : NAN);
     case LOAD_DISTANCE: return load_distance(source, row, (size_t)load->index);
     case LOAD_NUMBER: return load_numbers(source, row->doc, (uint32_t)load->index);
     case LOAD_INDEXED: return load_indexed(source, load, row->entry);

@@ -17,7 +17,7 @@ struct source_options {
     const struct stale_keys *stale; /* of that index */
     const struct search_request *request;
     struct search_scope scope;
-    /* With KNN, the scan whose rows have just been found to hold; otherwise NULL. */
+    /* With KNN or FT.HYBRID, the scan whose rows have just been found to hold; otherwise NULL. */
     const struct search_scan *nearest;
 };
 

@@ -206,6 +206,8 @@ void query_parse_attributes(struct query_parser *parser, struct query_node *node
 bool query_tree_flatten(struct query_node *root);
 /* Whether two readings of one query, both flattened, mean the same. */
 bool query_trees_agree(const struct query_node *first, const struct query_node *second);
+/* Makes the query that has been parsed the filter of this search. */
+void query_add_vsim(struct query_parser *parser, const struct vsim_clause *vsim);
 
 /* ---- query.c ---- */
 

@@ -189,15 +189,15 @@ void query_parse_attributes(struct query_parser *parser, struct query_node *node
 
 /* ---- Clauses ---- */
 
-static bool read_vector(struct query_parser *parser, const struct search_field *field,
-                        struct query_vector *vector)
+static size_t vector_size_of(const struct search_field *field)
 {
-    lexer_skip_space(&parser->lexer);
-    size_t offset = parser->lexer.at;
-    struct bytes bytes;
-    if (!parser_parameter(parser, &bytes)) return false;
+    return field->vector.dimension * vector_element_size(field->vector.type);
+}
 
-    size_t size = field->vector.dimension * vector_element_size(field->vector.type);
+static bool set_vector(struct query_parser *parser, const struct search_field *field,
+                       struct bytes bytes, size_t offset, struct query_vector *vector)
+{
+    size_t size = vector_size_of(field);
     if (++parser->vector_count > SEARCH_QUERY_VECTORS_MAX) {
         parser_fail(parser, offset, "Query exceeds %d vectors", SEARCH_QUERY_VECTORS_MAX);
     } else if (bytes.size != size) {
@@ -214,6 +214,15 @@ static bool read_vector(struct query_parser *parser, const struct search_field *
     vector->ef_runtime = field->vector.ef_runtime;
     vector->epsilon = field->vector.epsilon;
     return true;
+}
+
+static bool read_vector(struct query_parser *parser, const struct search_field *field,
+                        struct query_vector *vector)
+{
+    lexer_skip_space(&parser->lexer);
+    size_t offset = parser->lexer.at;
+    struct bytes bytes;
+    return parser_parameter(parser, &bytes) && set_vector(parser, field, bytes, offset, vector);
 }
 
 struct query_node *query_parse_vector_range(struct query_parser *parser,
@@ -275,4 +284,48 @@ void query_parse_knn(struct query_parser *parser)
         query_parse_attributes(parser, NULL, vector);
     if (vector->distance_name.size == 0) name_distance_by_default(parser, vector);
     parser->request->has_knn = true;
+}
+
+/* ---- VSIM ---- */
+
+/* The bytes of a vector may begin with `$` too. They are then no name, or have the field's size. */
+static bool read_vsim_vector(struct query_parser *parser, const struct search_field *field,
+                             struct bytes text, struct query_vector *vector)
+{
+    parser->lexer.text = text;
+    parser->lexer.at = 0;
+    struct lexer ahead = parser->lexer;
+    bool is_name = lexer_accept(&ahead, "$") && lexer_name(&ahead).size + 1 == text.size;
+    if (is_name && (parser->parameter_count > 0 || text.size != vector_size_of(field)))
+        return read_vector(parser, field, vector);
+    return set_vector(parser, field, text, 0, vector);
+}
+
+void query_add_vsim(struct query_parser *parser, const struct vsim_clause *vsim)
+{
+    struct search_request *request = parser->request;
+    if (request->has_knn) parser_fail(parser, 0, "The FILTER of VSIM cannot have KNN,");
+    const struct search_field *field = parser_field(parser, vsim->field, 0, FIELD_VECTOR);
+    struct query_node *range = vsim->is_range ? parser_node(parser, QUERY_VECTOR_RANGE) : NULL;
+    struct query_vector *vector = range != NULL ? &range->vector : &request->knn;
+    if (parser->has_failed || !read_vsim_vector(parser, field, vsim->vector, vector)) return;
+    if (vsim->ef_runtime.size > 0)
+        set_tuning(parser, vector, BYTES("EF_RUNTIME"), (struct value){ vsim->ef_runtime });
+    if (vsim->epsilon.size > 0)
+        set_tuning(parser, vector, BYTES("EPSILON"), (struct value){ vsim->epsilon });
+    vector->policy = vsim->policy;
+
+    request->distances = parser_alloc_zero(parser, sizeof(void *));
+    request->distances[0] = vector;
+    request->distance_count = 1;
+    request->order = ORDER_BY_DISTANCE;
+    request->order_index = 0;
+    request->is_descending = request->has_scores = false;
+    request->has_knn = range == NULL;
+    if (range == NULL) return;
+    range->max = numeric_of_double(vsim->radius);
+    struct node_list operands = { 0 };
+    if (request->query->kind != QUERY_ALL) node_list_add(&operands, request->query);
+    node_list_add(&operands, range);
+    request->query = parser_join(parser, QUERY_AND, operands);
 }

@@ -524,9 +524,10 @@ static bool read_request(struct request_reader *reader)
     return read_query(reader, query) && resolve_sort(reader);
 }
 
-struct search_request *search_request_create(const struct search_definition *definition,
-                                             const struct bytes *argv, size_t argc,
-                                             unsigned default_dialect, struct search_error *error)
+static struct search_request *create(const struct search_definition *definition,
+                                     const struct bytes *argv, size_t argc,
+                                     unsigned default_dialect, const struct vsim_clause *vsim,
+                                     struct search_error *error)
 {
     struct search_request *request = memory_alloc_zero(sizeof(*request));
     request->limit = DEFAULT_LIMIT;
@@ -543,12 +544,28 @@ struct search_request *search_request_create(const struct search_definition *def
                                                     : RULES_BOTH },
     };
     bool is_read = read_request(&reader);
+    if (is_read && vsim != NULL) query_add_vsim(&reader.parser, vsim);
     memory_free(reader.parser.parameters);
     buffer_fini(&reader.parser.unescaped);
     buffer_fini(&reader.parser.lowered);
-    if (is_read) return request;
+    if (is_read && !reader.parser.has_failed) return request;
     search_request_destroy(request);
     return NULL;
+}
+
+struct search_request *search_request_create(const struct search_definition *definition,
+                                             const struct bytes *argv, size_t argc,
+                                             unsigned default_dialect, struct search_error *error)
+{
+    return create(definition, argv, argc, default_dialect, NULL, error);
+}
+
+struct search_request *search_request_create_vsim(const struct search_definition *definition,
+                                                  const struct bytes *argv, size_t argc,
+                                                  const struct vsim_clause *vsim,
+                                                  struct search_error *error)
+{
+    return create(definition, argv, argc, 2, vsim, error);
 }
 
 void search_request_peek(const struct bytes *argv, size_t argc, time_ms *timeout_ms,
@@ -583,6 +600,7 @@ void search_request_peek(const struct bytes *argv, size_t argc, time_ms *timeout
 void search_request_destroy(struct search_request *request)
 {
     if (request == NULL) return;
+    search_request_destroy(request->second);
     arena_fini(&request->arena);
     memory_free(request->statistics);
     memory_free(request);

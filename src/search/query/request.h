@@ -146,6 +146,16 @@ struct search_statistics {
     uint64_t doc_counts[][TERM_ROLE_COUNT]; /* by term_number */
 };
 
+/* The clause VSIM of FT.HYBRID. Its texts are borrowed. */
+struct vsim_clause {
+    struct bytes field;
+    struct bytes vector; /* `$name`, or the bytes themselves */
+    bool is_range;
+    double radius;
+    struct bytes ef_runtime, epsilon; /* empty: that of the field */
+    enum vector_policy policy;
+};
+
 struct search_request {
     struct query_node *query; /* with KNN: its filter */
     bool has_knn;
@@ -181,7 +191,8 @@ struct search_request {
     /* Only for 0.6: a part of the query that such a node would read otherwise, or NULL. */
     const char *new_in_0_7;
 
-    struct arena arena; /* all that the request points to lies in it */
+    struct search_request *second; /* owned; the vector search of FT.HYBRID, or NULL */
+    struct arena arena;            /* all that the request points to lies in it */
 };
 
 static inline size_t search_statistics_size(const struct search_request *request)
@@ -214,6 +225,12 @@ static inline size_t search_request_row_width(const struct search_request *reque
 struct search_request *search_request_create(const struct search_definition *definition,
                                              const struct bytes *argv, size_t argc,
                                              unsigned default_dialect, struct search_error *error);
+/* The same, in dialect 2, for the query's matches nearest first. The distance is the request's
+ * only one. The caller sets `k` and `limit`. */
+struct search_request *search_request_create_vsim(const struct search_definition *definition,
+                                                  const struct bytes *argv, size_t argc,
+                                                  const struct vsim_clause *vsim,
+                                                  struct search_error *error);
 void search_request_destroy(struct search_request *request); /* NULL is allowed */
 /* Finds TIMEOUT and SOMESHARDS among the same arguments, for a node that lacks the definition. It
  * leaves each result as it is if its option is absent, and may do so if the request is faulty. */
