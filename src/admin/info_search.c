@@ -49,7 +49,8 @@ static void measure_index(const struct catalog_entry *entry, struct info_sink *s
         { NULL, INT(stats.query_count),
           COUNTER("eir_search_index_queries_total", "Queries of the index") },
         { NULL, INT(stats.failure_count),
-          COUNTER("eir_search_index_failures_total", "Times that a key could not be indexed") },
+          COUNTER("eir_search_index_failures_total",
+                  "Times that a key could not be indexed in full") },
     };
     char db[16], number[24];
     (void)snprintf(db, sizeof(db), "db%u", catalog_db(entry));
@@ -109,7 +110,8 @@ void info_search(struct node *node, struct info_sink *sink)
         { "eir_search_queries", INT(stats.query_count),
           COUNTER("eir_search_queries_total", "Queries of all indexes") },
         { "eir_search_failures", INT(stats.failure_count),
-          COUNTER("eir_search_failures_total", "Times that any index could not take a key") },
+          COUNTER("eir_search_failures_total",
+                  "Times that any index could not take all of a key") },
         { "eir_search_cursors", INT(cursors_stats(node).count),
           GAUGE("eir_search_cursors", "Open cursors of FT.AGGREGATE") },
         { "eir_search_aggregation_bytes", INT(cursors_stats(node).bytes),

@@ -327,7 +327,7 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.instance }} keeps leaving keys out of index {{ $labels.index }}{{ $labels.number }} in {{ $labels.db }}"
+          summary: "Node {{ $labels.instance }} keeps leaving values out of index {{ $labels.index }}{{ $labels.number }} in {{ $labels.db }}"
           runbook_url: file:///usr/share/doc/eir/docs/troubleshooting.md#a-search-index-is-incomplete
 
   - name: eir-certificates

@@ -73,7 +73,7 @@ class Replies(eirtest.TestCase):
         self.assertEqual((index["dimensions"], index["algorithm"]["name"]), (2, "HNSW"))
         self.assertEqual(info["vectors_unlinked"], 0)
         self.assertEqual((info["num_docs"], info["hash_indexing_failures"], info["aliases"]),
-                         (0, 1, [b"a\r\nb"]))
+                         (1, 1, [b"a\r\nb"]))
         self.assertEqual(info["Index Errors"]["last indexing error key"], b"bad\r\nkey")
         self.assertIn(b"vector", info["Index Errors"]["last indexing error"].lower())
 

@@ -506,7 +506,7 @@ function troublesOf(index, model) {
     at("critical", "lacks the shard of", silent.filter(isAway).map(node => node.id)),
     index.state === "paused" && ["critical", "paused for want of memory"],
     index.state === "building" && ["changing", "being built"],
-    index.failures > 0 && ["warning", `has rejected keys ${plural(index.failures, "time")}`],
+    index.failures > 0 && ["warning", `has rejected values ${plural(index.failures, "time")}`],
     at("unknown", "no figures from", silent.filter(node => !isAway(node)).map(node => node.id)),
   ].filter(Boolean);
 }
@@ -538,7 +538,7 @@ function showIndexes(model) {
   const plain = text => text.normalize().toLowerCase();
   const word = byId("index-filter").hidden ? "" : plain(byId("index-filter").value.trim());
   const found = all.filter(({ index }) => plain(index.name ?? "").includes(word));
-  // A small index that is being built or has rejected keys stays in sight.
+  // A small index that is being built or has rejected values stays in sight.
   const few = found.filter((row, place) => place < INDEXES_FOLDED || (row.rank > 1 && !row.fails));
   const rows = view.showsAllIndexes ? found : few;
   patch(byId("indexes-note"), all.length > 1 && `${integer(all.length)}, largest first`);

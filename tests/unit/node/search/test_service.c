@@ -326,7 +326,7 @@ TEST(a_name_stays_text_in_the_metrics)
     metric_page_print(sink.page, &text);
     buffer_append_byte(&text, '\0');
     ck_assert_ptr_nonnull(strstr(
-        text.data, "\neir_search_index_documents{db=\"db0\",index=\"a\\\"} 1\\nb\\\\xff\"} 1\n"));
+        text.data, "\neir_search_index_documents{db=\"db0\",index=\"a\\\"} 1\\nb\\\\xff\"} 2\n"));
     ck_assert_ptr_nonnull(strstr(text.data, "\neir_search_failures_total 1\n"));
     buffer_fini(&text);
     metric_page_destroy(sink.page);

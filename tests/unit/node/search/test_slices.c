@@ -293,12 +293,12 @@ TEST(a_drop_during_a_backfill_deletes_the_keys_in_slices)
     ASK(ASKER, "FT._LIST", "*0\r\n");
 }
 
-TEST(a_drop_during_a_backfill_spares_a_key_that_cannot_be_indexed)
+TEST(a_drop_during_a_backfill_deletes_a_key_whose_value_does_not_fit)
 {
     SAY(OTHER, "HSET n:good n 1\r\nHSET n:bad n x\r\nSET n:text 1");
     SAY(OTHER, "FT.CREATE n PREFIX 1 n: SCHEMA n NUMERIC\r\nFT.DROPINDEX n DD");
     settle();
-    ASK(ASKER, "EXISTS n:good\r\nDBSIZE", ":0\r\n:6002\r\n");
+    ASK(ASKER, "EXISTS n:good n:bad\r\nDBSIZE", ":0\r\n:6001\r\n");
 }
 
 TEST(a_drop_ends_although_a_writer_adds_more_keys_than_a_slice_deletes)
