@@ -30,13 +30,18 @@ enum search_field_flag {
     FIELD_INDEXMISSING = 1 << 7,
 };
 
+/* RediSearch's default, which libraries and its files write as if the user had chosen it. Stored
+ * definitions have never told it from no EF_RUNTIME, so it stands for Eir's default. */
+#define VECTOR_USUAL_EF_RUNTIME 10
+
 struct vector_options {
     enum vector_type type;
     enum vector_metric metric;
     uint32_t dimension;
     bool is_hnsw;
-    uint32_t m, ef_construction, ef_runtime; /* of HNSW */
-    uint32_t initial_capacity, block_size;   /* 0: not given */
+    uint32_t m, ef_construction;           /* of HNSW */
+    uint32_t ef_runtime;                   /* 0: the width depends on the query and the graph */
+    uint32_t initial_capacity, block_size; /* 0: not given */
     double epsilon;
 };
 

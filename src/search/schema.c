@@ -12,7 +12,6 @@
 
 #define DEFAULT_M               16
 #define DEFAULT_EF_CONSTRUCTION 200
-#define DEFAULT_EF_RUNTIME      10
 #define DEFAULT_EPSILON         0.01
 
 static const char *const type_names[] = { "TEXT", "TAG", "NUMERIC", "VECTOR", "GEO", NULL };
@@ -150,6 +149,7 @@ static bool read_vector_pairs(struct arguments *pairs, struct vector_options *ve
     if (type < 0) return arguments_fail(pairs, "Missing mandatory parameter: TYPE");
     if (vector->dimension == 0) return arguments_fail(pairs, "Missing mandatory parameter: DIM");
     if (metric < 0) return arguments_fail(pairs, "Missing mandatory parameter: DISTANCE_METRIC");
+    if (vector->ef_runtime == VECTOR_USUAL_EF_RUNTIME) vector->ef_runtime = 0;
     vector->type = (enum vector_type)type;
     vector->metric = (enum vector_metric)metric;
     return true;
@@ -163,7 +163,6 @@ static bool read_vector(struct arguments *arguments, struct vector_options *vect
     *vector = (struct vector_options){ .is_hnsw = algorithm == 1,
                                        .m = DEFAULT_M,
                                        .ef_construction = DEFAULT_EF_CONSTRUCTION,
-                                       .ef_runtime = DEFAULT_EF_RUNTIME,
                                        .epsilon = DEFAULT_EPSILON };
     const struct bytes *list;
     size_t count;
@@ -497,7 +496,7 @@ static void put_vector(struct writer *writer, const struct vector_options *vecto
         { "BLOCK_SIZE", vector->block_size, 0 },
         { "M", vector->m, DEFAULT_M },
         { "EF_CONSTRUCTION", vector->ef_construction, DEFAULT_EF_CONSTRUCTION },
-        { "EF_RUNTIME", vector->ef_runtime, DEFAULT_EF_RUNTIME },
+        { "EF_RUNTIME", vector->ef_runtime, 0 },
     };
     size_t row_count = sizeof(counts) / sizeof(counts[0]);
     size_t pair_count = vector->epsilon != DEFAULT_EPSILON ? 4 : 3;

@@ -135,7 +135,8 @@ static void reply_vector_index(struct call *call, const struct vector_options *v
     if (vector->is_hnsw) {
         put_count(&algorithm, "m", vector->m);
         put_count(&algorithm, "ef_construction", vector->ef_construction);
-        put_count(&algorithm, "ef_runtime", vector->ef_runtime);
+        put_count(&algorithm, "ef_runtime",
+                  vector->ef_runtime != 0 ? vector->ef_runtime : VECTOR_USUAL_EF_RUNTIME);
     }
     pairs_end(&algorithm);
     pairs_end(&pairs);

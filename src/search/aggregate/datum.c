@@ -2,7 +2,7 @@
 #include "search/aggregate/datum.h"
 
 #include "base/ensure.h"
-#include "search/words.h"
+#include "search/characters.h"
 #include <math.h>
 
 #define SIZE_SIZE 4
@@ -144,7 +144,7 @@ void datum_write_order(struct workspace *space, const struct datum *values, stru
     if (!workspace_spend(space, 2 * datum.bytes.size)) return;
     if (key.is_folded && datum.kind == DATUM_TEXT) {
         buffer_clear(&space->folded);
-        words_append_lower(datum.bytes, &space->folded);
+        characters_append_sort_key(datum.bytes, &space->folded);
         datum.bytes = buffer_bytes(&space->folded);
     }
     char *room = workspace_reserve(space, into, 1 + NUMERIC_PACKED_SIZE + 2 * datum.bytes.size);

@@ -6,7 +6,7 @@
 
 #include "search/aggregate/calendar.h"
 #include "search/arguments.h"
-#include "search/words.h"
+#include "search/characters.h"
 #include "types/geo.h"
 #include <math.h>
 
@@ -180,7 +180,7 @@ static struct datum run_change_case(const struct function_call *call)
     struct bytes text = call->arguments[0].bytes;
     struct buffer *into = &call->space->unfinished;
     if (workspace_reserve(call->space, into, 2 * text.size + 8) == NULL) return NO_VALUE;
-    (call->function->variant ? words_append_upper : words_append_lower)(text, into);
+    (call->function->variant ? characters_append_upper : characters_append_lower)(text, into);
     return finish_text(call);
 }
 

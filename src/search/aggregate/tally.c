@@ -12,6 +12,7 @@ struct tag_tally {
     struct aggregation *aggregation;            /* borrowed */
     struct search_matches *matches;             /* borrowed */
     const struct search_dictionary *dictionary; /* borrowed */
+    bool is_lowered;                            /* Only for 0.6 */
     struct id_bitmap marked;                    /* its words are owned */
     bool takes_all_ids;  /* of the index, which are then copied in place of the matches */
     size_t copied_count; /* of the words */
@@ -24,7 +25,7 @@ struct tag_tally {
     uint64_t term_count;            /* of the term's matches so far */
 };
 
-/* Whether each document's value is exactly its one tag. */
+/* Whether each document's value is exactly the spelling of its one tag. */
 static bool has_plain_tags(const struct search_index *index, const struct pipeline_load *load)
 {
     if (load->kind != LOAD_INDEXED && load->kind != LOAD_HASH_FIELD) return false;
@@ -32,7 +33,7 @@ static bool has_plain_tags(const struct search_index *index, const struct pipeli
     const struct search_field *field = &index->definition->fields[load->index];
     const struct field_index *tags = &index->fields[load->index];
     if (field->type != FIELD_TAG || (field->flags & FIELD_NOINDEX)) return false;
-    return !tags->has_cut_values && (load->is_lowered || !tags->has_lowered_values);
+    return !tags->has_cut_values && (load->is_lowered || !tags->has_other_spellings);
 }
 
 /* Whether each id up to the snapshot's last one is a match. That stays so, since a document that
@@ -76,7 +77,8 @@ struct tag_tally *tag_tally_create(struct aggregation *aggregation, struct searc
 
     marked.words = memory_alloc_zero(bitmap_size(&marked));
     struct tag_tally *tally = memory_alloc(sizeof(*tally));
-    *tally = (struct tag_tally){ aggregation, matches, dictionary, marked, .next_id = ID_END };
+    *tally = (struct tag_tally){ aggregation,      matches, dictionary,
+                                 load->is_lowered, marked,  .next_id = ID_END };
     tally->takes_all_ids = matches_all_ids(matches);
     if (!tally->takes_all_ids) mark(tally, first->id);
     return tally;
@@ -169,7 +171,8 @@ bool tag_tally_step(struct tag_tally *tally, int64_t *work)
         }
         count_some(tally, work);
         if (tally->next_id != ID_END) continue;
-        add_count(tally, datum_text(term_text(tally->term)), tally->term_count, work);
+        struct bytes value = (tally->is_lowered ? term_text : term_spelling)(tally->term);
+        add_count(tally, datum_text(value), tally->term_count, work);
         tally->tagged_count += tally->term_count;
     }
     return false;

@@ -83,19 +83,18 @@ bool index_stem_pair(const struct search_index *index, struct search_term *word,
     return true;
 }
 
-static struct search_term *find_or_add_term(struct search_index *index,
-                                            struct search_dictionary *dictionary, uint64_t hash,
+static struct search_term *find_or_add_term(struct search_index *index, uint64_t hash,
                                             struct bytes text, int64_t *work)
 {
     *work -= 8 + (int64_t)text.size / 4;
-    struct search_term *term = dictionary_find(dictionary, hash, text);
+    struct search_term *term = dictionary_find(&index->words, hash, text);
     if (term != NULL) return term;
 
     *work -= 80;
-    term = dictionary_add(dictionary, hash, text, &index->record_bytes);
+    term = dictionary_add(&index->words, hash, text, BYTES_EMPTY, &index->record_bytes);
     index->term_count++;
     struct tree_pair stem;
-    if (dictionary == &index->words && index_stem_pair(index, term, &stem))
+    if (index_stem_pair(index, term, &stem))
         pair_tree_insert(&index->stems, term_compare, stem, &index->record_bytes);
     return term;
 }
@@ -132,7 +131,7 @@ static void flush_words(struct search_index *index, struct word_batch *batch, in
     struct search_term *terms[WORD_BATCH_MAX];
     for (size_t i = 0; i < batch->count; i++) {
         struct bytes text = bytes_of(batch->texts + batch->words[i].start, batch->words[i].size);
-        terms[i] = find_or_add_term(index, &index->words, batch->words[i].hash, text, work);
+        terms[i] = find_or_add_term(index, batch->words[i].hash, text, work);
         postings_prefetch_end(&terms[i]->postings);
     }
     for (size_t i = 0; i < batch->count; i++)
@@ -147,8 +146,7 @@ static inline void batch_word(struct search_index *index, struct word_batch *bat
     if (batch->count == WORD_BATCH_MAX || text.size > sizeof(batch->texts) - batch->texts_size)
         flush_words(index, batch, work);
     if (text.size > sizeof(batch->texts)) {
-        add_word(index, find_or_add_term(index, &index->words, hash, text, work), place,
-                 is_counted);
+        add_word(index, find_or_add_term(index, hash, text, work), place, is_counted);
         return;
     }
     if (index->words.table != NULL) table_prefetch_bucket(index->words.table, hash);
@@ -164,7 +162,7 @@ static inline void batch_word(struct search_index *index, struct word_batch *bat
 static struct search_term *find_or_add_word(struct search_index *index, struct bytes text,
                                             int64_t *work)
 {
-    return find_or_add_term(index, &index->words, dictionary_hash(&index->words, text), text, work);
+    return find_or_add_term(index, dictionary_hash(&index->words, text), text, work);
 }
 
 static void add_marked(struct search_index *index, struct bytes text, uint64_t place, int64_t *work)
@@ -247,21 +245,39 @@ static bool may_be_cut(struct bytes value, char separator)
            bytes_index_of(value, separator) >= 0;
 }
 
+/* A SORTABLE field keeps the capitals of each new tag, so that facets need not read the keys. Other
+ * fields save that memory. */
+static struct search_term *find_or_add_tag(struct search_index *index,
+                                           const struct search_value *value, struct bytes text,
+                                           int64_t *work)
+{
+    struct field_index *own = &index->fields[value->field];
+    uint64_t hash = dictionary_hash(&own->tags, text);
+    *work -= 8 + (int64_t)text.size / 4;
+    struct search_term *term = dictionary_find(&own->tags, hash, text);
+    if (term != NULL) return term;
+
+    *work -= 80;
+    index->term_count++;
+    bool keeps_spelling = (index->definition->fields[value->field].flags & FIELD_SORTABLE) &&
+                          value->text.size == text.size && !bytes_equal(value->text, text);
+    return dictionary_add(&own->tags, hash, text, keeps_spelling ? value->text : BYTES_EMPTY,
+                          &index->record_bytes);
+}
+
 static void add_tags(struct search_index *index, const struct search_value *value, bool is_first,
                      int64_t *work)
 {
     const struct search_field *field = &index->definition->fields[value->field];
     struct field_index *own = &index->fields[value->field];
-    struct search_dictionary *tags = &own->tags;
     own->has_cut_values |= !is_first || may_be_cut(value->text, field->separator);
     struct bytes rest = value->text;
     bool keeps_case = field->flags & FIELD_CASESENSITIVE;
     while (words_next_tag(field->separator, keeps_case, &rest, &index->scratch)) {
         struct bytes text = buffer_bytes(&index->scratch);
         if (text.size == 0 && !(field->flags & FIELD_INDEXEMPTY)) continue;
-        own->has_lowered_values |= !bytes_equal(text, value->text);
-        struct search_term *term =
-            find_or_add_term(index, tags, dictionary_hash(tags, text), text, work);
+        struct search_term *term = find_or_add_tag(index, value, text, work);
+        own->has_other_spellings |= !bytes_equal(term_spelling(term), value->text);
         if (term->postings.last_id <= index->docs.last_id) add_posting(index, term, 0);
     }
 }

@@ -12,8 +12,8 @@
 struct field_index {
     struct search_dictionary tags;
     /* Whether any value has ever differed from its tags: it was empty, trimmed, split or one of
-     * several; or it was put in lower case. If not, the tags can stand for the values. */
-    bool has_cut_values, has_lowered_values;
+     * several; or it was not its term's spelling. If not, the terms can stand for the values. */
+    bool has_cut_values, has_other_spellings;
     bool has_misfits;             /* any document has ever had a value here that does not fit */
     struct pair_tree numbers;     /* of index_number_pair */
     struct vector_store *vectors; /* owned; NULL for another type */

@@ -32,7 +32,8 @@ void nearest_fini(struct nearest *nearest)
 
 /* ---- The width ---- */
 
-/* Of the nodes that the search finds, EF_RUNTIME are to be matches. */
+/* Of the nodes that the search finds, EF_RUNTIME are to be matches. By default, it is as wide as
+ * for the number of nearest nodes among which enough matches are expected. */
 static void choose_first_width(struct nearest *nearest, const struct nearest_query *query)
 {
     const struct search_plan *plan = query->plan;
@@ -43,6 +44,8 @@ static void choose_first_width(struct nearest *nearest, const struct nearest_que
     double wanted = (double)query->wanted_count;
     double count = MAX(wanted + WIDTH_DEVIATIONS * sqrt(wanted * (1 - share)),
                        (double)plan->request->knn.ef_runtime);
+    if (plan->request->knn.ef_runtime == 0 && share > 0)
+        count = share * vector_scan_default_width(query->vectors, count / share);
     bool is_too_wide = count > share * SEARCH_GRAPH_WIDTH_MAX;
     nearest->width = is_too_wide ? SEARCH_GRAPH_WIDTH_MAX + 1 : (size_t)lround(count / share);
 }

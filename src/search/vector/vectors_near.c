@@ -4,6 +4,7 @@
 
 #include "base/ensure.h"
 #include "base/memory.h"
+#include <math.h>
 #include <stdlib.h>
 
 /* What it costs to come to a vector, in bytes read: in the order of the store, or by its id. */
@@ -31,6 +32,16 @@ double vector_scan_live_share(const struct vector_scan *scan)
     if (graph == NULL) return 0;
     size_t live_count = scan->store->live_count - scan->store->graph.unlinked_count;
     return (double)live_count / (double)MAX(graph_stats(graph).node_count, (size_t)1);
+}
+
+/* A search misses mostly the last of what it keeps, so it keeps more than is wanted. That margin
+ * was fitted to 1,250 to 20,000 embeddings, on which it doubles with sixteen times the vectors. For
+ * 10 of 20,000 the width is 61, and for 100 it is 171; of a million, 146 and 290. */
+double vector_scan_default_width(const struct vector_scan *scan, double count)
+{
+    const struct vector_store *store = scan->store;
+    double linked_count = (double)(store->live_count - store->graph.unlinked_count);
+    return count + sqrt(sqrt(linked_count)) * (14 + sqrt(count)) / 4;
 }
 
 bool vector_scan_can_search(const struct vector_scan *scan, size_t width)
@@ -117,6 +128,15 @@ static bool has_passed(const struct vector_scan *scan, double bound)
            scan->hits[width / 2].distance_min > bound;
 }
 
+/* Tight groups that lie far apart give a search no direction, and one of them can fill its beam. It
+ * then misses the right group as a whole. So only a wide search is believed that nothing is near.
+ */
+static bool may_have_missed_all(const struct vector_scan *scan, double radius)
+{
+    return scan->hits[0].distance_min > radius &&
+           scan->range.width < VECTOR_WIDTH_FACTOR * scan->range.usual_width;
+}
+
 static bool list_candidates(struct vector_scan *scan, double radius, int64_t *work)
 {
     struct scan_range *range = &scan->range;
@@ -137,11 +157,16 @@ bool vector_scan_narrow(struct vector_scan *scan, struct vector_radius radius, d
 {
     struct scan_range *range = &scan->range;
     if (range->is_decided) return true;
-    if (range->width == 0) range->width = MAX(radius.width, RANGE_WIDTH_MIN);
+    if (range->width == 0) {
+        /* Half of the narrowest search is reliable. */
+        range->usual_width = (size_t)vector_scan_default_width(scan, RANGE_WIDTH_MIN / 2.0);
+        range->width = MAX(radius.width != 0 ? radius.width : range->usual_width, RANGE_WIDTH_MIN);
+    }
+    double bound = radius.radius * (1 + radius.epsilon);
     while (range->ids == NULL) {
         if (scan->search == NULL && !vector_scan_should_search(scan, range->width, share)) break;
         if (!vector_scan_search(scan, range->width, work)) return false;
-        if (has_passed(scan, radius.radius * (1 + radius.epsilon)))
+        if (has_passed(scan, bound) && !may_have_missed_all(scan, radius.radius))
             range->ids = memory_alloc(range->width * sizeof(*range->ids));
         else
             range->width *= VECTOR_WIDTH_FACTOR;

@@ -113,6 +113,22 @@ TEST_LOOP(counts_by_tag_are_those_of_the_beginning, 0, 2)
     HEARS(ASKER, _i == 0 ? GROUP("30000") : GROUP("29999"));
 }
 
+/* Reading the keys would show their change. */
+TEST(a_sortable_tag_with_capitals_is_counted_by_its_postings)
+{
+    change_keys("h Acme", 0, KEY_COUNT);
+    ASK(OTHER, "FT.CREATE j SCHEMA h TAG SORTABLE", "+OK\r\n");
+    shell_pass(&shell, 2000);
+    SAY(ASKER, "FT.AGGREGATE j @h:{acme} GROUPBY 1 @h REDUCE COUNT 0 AS s");
+    HEARS(ASKER, "");
+    change_keys("h ACME", 1000, 50);
+    shell_pass(&shell, 2000);
+    HEARS(ASKER, "*2\r\n:1\r\n*4\r\n$1\r\nh\r\n$4\r\nAcme\r\n$1\r\ns\r\n$5\r\n30000\r\n");
+    SAY(ASKER, "FT.AGGREGATE j @h:{acme} GROUPBY 1 @h REDUCE COUNT 0 AS s");
+    shell_pass(&shell, 2000);
+    HEARS_OF(ASKER, "ACME\r\n$1\r\ns\r\n$2\r\n50\r\n");
+}
+
 TEST(an_aggregation_that_is_ended_at_any_point_gives_its_memory_back)
 {
     size_t before = memory_waiting(MEMORY_INDEXES);
