@@ -1,9 +1,9 @@
 """Tests a cluster whose nodes have different releases of libstemmer."""
 import eirtest
 from eirtest import ReplyError, wait_until
+from formats.search_replies import as_map
 from formats.sharded_indexes import ask, own_names, wait_names
 from hosts import preload
-from resp_client import as_map
 
 # No real libstemmer has this language, so the test does not depend on the machine's.
 NEW = "klingon"
@@ -14,8 +14,8 @@ def create(node, name, language):
 
 
 def problems(node):
-    found = map(as_map, as_map(node.call("CLUSTER", "HEALTH"))["problems"])
-    return [(each["kind"], each["reason"].decode()) for each in found]
+    found = map(as_map, as_map(node.call("CLUSTER", "HEALTH"))[b"problems"])
+    return [(each[b"kind"], each[b"reason"].decode()) for each in found]
 
 
 def versions(node):

@@ -260,6 +260,18 @@ class Streams(Case):
         wait_until(lambda: info(node)["eir_replica_diverged"] == "1")
         self.assertEqual(node.call("EXISTS", "h"), 1)
 
+    def test_rerank_in_an_aof_changes_no_index(self):
+        field = "%s VECTOR HNSW %d TYPE FLOAT32 %sDIM 2 DISTANCE_METRIC L2"
+        saved = []
+        for count, rerank in (6, ""), (8, "RERANK TRUE "):
+            node = self.new_server(appendonly="yes")
+            self.put(node, "appendonly.aof", stream(
+                "FT._CREATEIFNX i SCHEMA " + field % ("v", count, rerank) + " rerank TAG",
+                "FT._ALTERIFNX i SCHEMA ADD " + field % ("w", count, rerank)))
+            saved.append(self.saved_by(node.start()))
+        self.assertEqual(saved[1], saved[0])
+        self.assertRegex(saved[1][0, "i"], "v VECTOR HNSW .* rerank TAG w VECTOR HNSW")
+
     def test_an_aof_has_the_same_effect_and_eir_check_foresees_it(self):
         node = self.new_server(appendonly="yes")
         base = rdb_files.snapshot(valkey_record(schema("far", (8, 2), attribute("n", NUMERIC))))
