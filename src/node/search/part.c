@@ -4,6 +4,7 @@
  * documents in the slots for which it was asked, and each slice checks that it still has those. */
 #include "base/number.h"
 #include "cluster/view.h"
+#include "config/config.h"
 #include "engine/wait/yield.h"
 #include "keyspace/hidden.h"
 #include "node/core/state.h"
@@ -127,6 +128,9 @@ static bool read_style(const struct call *call, struct shard_part *part)
     style->is_flat = flags & PART_IS_FLAT;
     style->is_profiled = flags & PART_IS_PROFILED;
     style->all_upgraded = flags & PART_ALL_UPGRADED;
+    /* Only for 0.6: it sends 2 also if nobody has chosen that. */
+    if (!style->all_upgraded && dialect == 2 && node_of(call)->config->search.default_dialect == 0)
+        style->default_dialect = 0;
     part->only_counts = flags & PART_MAY_COUNT;
     part->sends_failure_time = flags & PART_TAKES_FAILURE_TIME;
     return number_parse(call_arg(call, 3), &style->timeout_ms) && style->timeout_ms >= 0;

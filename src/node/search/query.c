@@ -67,15 +67,57 @@ static bool needs_shards(const struct call *call, const struct query *query)
     return call_spans_shards(call) || !index_has_all_keys(call, NULL);
 }
 
-static void begin_coordination(const struct call *call, struct query *query)
+/* NULL: the call is answered. */
+static struct search_request *read_request(struct call *call, const struct catalog_entry *entry,
+                                           const struct query_style *style)
+{
+    if (query_command_of(call) == READS_ROWS)
+        return query_request_create(call, catalog_definition(entry), style);
+    struct search_request *request = NULL;
+    aggregation_destroy(
+        cursors_create_aggregation(call, catalog_definition(entry), style, &request));
+    return request;
+}
+
+/* Without DIALECT, a query that is accepted means what dialect 1 reads, which has no patterns. */
+static bool may_use_dialect_1(const struct call *call, const struct query_style *style)
+{
+    struct bytes text = call_arg(call, 2);
+    return style->default_dialect == 0 && memmem(text.data, text.size, "w'", 2) == NULL;
+}
+
+/* Only for 0.6: all shards may run that release, so this node reads the query by its own copy of
+ * the definition, if it has one. False: the call is answered. */
+static bool suits_older_shards(struct call *call, struct query_style *style)
+{
+    enum query_command command = query_command_of(call);
+    const struct catalog_entry *entry = index_find(call, call_arg(call, 1));
+    if (entry == NULL || (command != READS_ROWS && command != READS_AGGREGATION)) return true;
+    if (!index_permit(call, catalog_definition(entry), ACL_READS)) return false;
+    struct search_request *request = read_request(call, entry, style);
+    /* That release holds a field for later words only in dialect 1. Redis OM needs it. */
+    if (request != NULL && request->new_in_0_7 != NULL && may_use_dialect_1(call, style)) {
+        search_request_destroy(request);
+        style->default_dialect = 1;
+        request = read_request(call, entry, style);
+    }
+    bool suits = request != NULL && request_suits_older_shards(call, request);
+    search_request_destroy(request);
+    return suits;
+}
+
+/* False: the call is answered. */
+static bool begin_coordination(struct call *call, struct query *query)
 {
     search_run_destroy(query->run);
     query->run = NULL;
+    if (!query->style.all_upgraded && !suits_older_shards(call, &query->style)) return false;
     enum query_command command = query_command_of(call);
     if (command != READS_INFO)
         (command == READS_AGGREGATION ? aggregate_pipeline_peek : search_request_peek)(
             call->argv + 2, call->argc - 2, &query->style.timeout_ms, &query->may_omit);
     query->coordination = coordination_create(&query->style, query->may_omit);
+    return true;
 }
 
 /* False: the call is answered. */
@@ -125,7 +167,8 @@ static void reply_own(struct call *call, const struct query *query)
 /* Runs one slice. False: the call is answered. */
 static bool step(struct call *call, struct query *query, struct yield *yield)
 {
-    if (query->coordination == NULL && needs_shards(call, query)) begin_coordination(call, query);
+    if (query->coordination == NULL && needs_shards(call, query) && !begin_coordination(call, query))
+        return false;
     if (query->coordination != NULL) {
         enum coordination_state state = coordination_step(query->coordination, call);
         yield->is_asleep = state == COORDINATION_SLEEPS;

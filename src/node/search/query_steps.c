@@ -2,6 +2,7 @@
 #include "engine/wait/yield.h"
 #include "node/search/cursors.h"
 #include "node/search/query.h"
+#include "node/search/upgrade.h"
 #include "search/arguments.h"
 
 /* The work of one slice: about 0.1 ms. */
@@ -71,7 +72,7 @@ struct search_request *query_request_create(struct call *call,
 {
     struct search_error error;
     struct search_request *request = search_request_create(
-        definition, call->argv + 2, call->argc - 2, style->default_dialect == 1, &error);
+        definition, call->argv + 2, call->argc - 2, style->default_dialect, &error);
     if (request == NULL) reply_error(call, error.text);
     return request;
 }
@@ -87,10 +88,22 @@ static struct search_run *create_for_tags(struct call *call, struct catalog_entr
         return NULL;
     }
     struct search_error error;
-    struct search_request *all = search_request_create(definition, &BYTES("*"), 1, false, &error);
+    struct search_request *all = search_request_create(definition, &BYTES("*"), 1, 0, &error);
     struct search_run *run = search_run_create(index_catalog(call), entry, all, slots);
     search_run_list_tags(run, (uint32_t)field);
     return run;
+}
+
+/* Only for 0.6: a query that no other shard takes part in may use all that is new. Its scorer is
+ * still the old one, so that ranks do not depend on who answers. False: the call is answered. */
+static bool fit_to_members(struct call *call, struct search_request *request,
+                           const struct query_style *style, bool is_part)
+{
+    if (style->all_upgraded) return true;
+    search_request_score_as_0_6(request);
+    if (!is_part || request_suits_older_shards(call, request)) return true;
+    search_request_destroy(request);
+    return false;
 }
 
 static struct search_run *create_for_aggregation(struct call *call, struct catalog_entry *entry,
@@ -100,6 +113,10 @@ static struct search_run *create_for_aggregation(struct call *call, struct catal
     struct aggregation *aggregation =
         cursors_create_aggregation(call, catalog_definition(entry), style, &request);
     if (aggregation == NULL) return NULL;
+    if (!fit_to_members(call, request, style, slots != NULL)) {
+        aggregation_destroy(aggregation);
+        return NULL;
+    }
     if (request->timeout_ms >= 0) style->timeout_ms = request->timeout_ms;
     struct search_run *run = search_run_create(index_catalog(call), entry, request, slots);
     search_run_aggregate(run, aggregation);
@@ -115,7 +132,7 @@ struct search_run *query_run_create(struct call *call, struct catalog_entry *ent
     if (query_command_of(call) == READS_AGGREGATION)
         return create_for_aggregation(call, entry, style, slots);
     struct search_request *request = query_request_create(call, catalog_definition(entry), style);
-    if (request == NULL) return NULL;
+    if (request == NULL || !fit_to_members(call, request, style, slots != NULL)) return NULL;
     if (request->timeout_ms >= 0) style->timeout_ms = request->timeout_ms;
     if (page != NULL) *page = part_widen(request);
     return search_run_create(index_catalog(call), entry, request, slots);

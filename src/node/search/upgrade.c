@@ -5,6 +5,7 @@
 #include "cluster/view.h"
 #include "node/core/state.h"
 #include "repl/primary.h"
+#include "search/query/request.h"
 
 bool members_are_upgraded(const struct node *node)
 {
@@ -19,4 +20,10 @@ bool copies_are_upgraded(const struct node *node)
 void reply_needs_upgrade(struct call *call, const char *what)
 {
     reply_error_format(call, "%s%s", error_search_needs_upgrade, what);
+}
+
+bool request_suits_older_shards(struct call *call, const struct search_request *request)
+{
+    if (request->new_in_0_7 != NULL) reply_needs_upgrade(call, request->new_in_0_7);
+    return request->new_in_0_7 == NULL;
 }

@@ -1,4 +1,6 @@
 """Tests a cluster whose nodes have different releases of libstemmer."""
+import tempfile
+
 import eirtest
 from eirtest import ReplyError, wait_until
 from formats.search_replies import as_map
@@ -28,7 +30,9 @@ class Stemmers(eirtest.TestCase):
     def setUp(self):
         super().setUp()
         self.cluster = self.start_cluster(shards=2, replicas=1, form="commands")
-        self.library = preload.environment(self.folder, "other_stemmer")
+        folder = tempfile.TemporaryDirectory(prefix="eirtest-")
+        self.addCleanup(folder.cleanup)
+        self.library = preload.environment(folder.name, "other_stemmer")
 
     def restart(self, nodes, **variables):
         for node in nodes:

@@ -45,7 +45,8 @@ class Libraries:
             self.assertEqual(plain(connect(protocol=3).call("FT._ALIASLIST")), wanted)
             flat = named(connect(protocol=3), "GlideJS").call("FT._ALIASLIST")
             self.assertEqual(dict(zip(flat[::2], flat[1::2])), wanted)
-            self.assertEqual(connect(user="u", password="x").call("FT._ALIASLIST"), [b"b", b"j"])
+        client = self.servers[-1].client(user="u", password="x")
+        self.assertEqual(client.call("FT._ALIASLIST"), [b"b", b"j"])
 
     def test_no_text_of_a_client_becomes_the_code_of_an_error(self):
         client = self.ports[0]()
