@@ -16,6 +16,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 struct doc {
     char key;
     double nearness, number;
+    int32_t remainder;
     struct bytes text;
     unsigned shards; /* a bit for each shard that has it */
 };
@@ -36,6 +37,7 @@ static bool is_before(const struct query *query, const struct doc *a, const stru
     if (isnan(a->number) != isnan(b->number)) return isnan(b->number);
     int order = query->has_texts ? bytes_compare(a->text, b->text)
                                  : (a->number > b->number) - (a->number < b->number);
+    if (order == 0) order = a->remainder - b->remainder;
     return order != 0 ? (order < 0) != query->page.is_descending : a->key < b->key;
 }
 
@@ -82,7 +84,7 @@ static void write_part(const struct query *query, const struct doc *found, size_
     for (size_t i = 0; i < part.row_count; i++) {
         const struct doc *doc = &found[i];
         struct search_row row = {
-            bytes_of(&doc->key, 1), &doc->nearness, { doc->number }, doc->text
+            bytes_of(&doc->key, 1), &doc->nearness, { doc->number, doc->remainder }, doc->text
         };
         part_write_row(&row, 1, into);
     }
@@ -116,6 +118,9 @@ static struct doc read_doc(const struct query *query, const uint8_t *data, size_
     } else if (query->has_texts) {
         doc.number = 0;
         doc.text = bytes_of(&"ababb"[data[1] / 4 % 3], data[1] % 4);
+    } else if (data[1] >= 128) {
+        doc.number = data[1] % 2 == 0 ? 0x1p63 : -0x1p63;
+        doc.remainder = 200 * (data[1] / 2 % 5) - 400;
     }
     return doc;
 }
@@ -167,7 +172,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         write_part(&query, found, find(&query, docs, count, 1u << i, found), &texts[i]);
     check_merge(&query, texts, found, find(&query, docs, count, ~0u, found));
 
-    part_write(&(struct query_part){ .kind = PART_INFO, .record = BYTES("r") },
+    part_write(&(struct query_part){ .kind = PART_INFO,
+                                     .record = BYTES("r"),
+                                     .stats.last_failure_us = data[0] / 64 },
                &texts[SHARD_COUNT]);
     for (size_t i = 0; i <= SHARD_COUNT; i++) {
         texts[i].data[(data[4] + 256u * data[5]) % texts[i].size] = (char)data[6];

@@ -69,10 +69,10 @@ struct numeric doc_numbers_next(struct doc_numbers *numbers, uint32_t field)
     return numeric_of_double(NAN);
 }
 
-double doc_first_number(const struct search_doc *doc, uint32_t field)
+struct numeric doc_first_number(const struct search_doc *doc, uint32_t field)
 {
     struct doc_numbers numbers = doc_numbers_of(doc);
-    return doc_numbers_next(&numbers, field).real;
+    return doc_numbers_next(&numbers, field);
 }
 
 bool doc_has_number_between(const struct search_doc *doc, uint32_t field, const struct numeric *min,

@@ -67,8 +67,8 @@ struct doc_numbers {
 struct doc_numbers doc_numbers_of(const struct search_doc *doc);
 /* Returns the field's next number, or NaN if it has no more. */
 struct numeric doc_numbers_next(struct doc_numbers *numbers, uint32_t field);
-/* The double nearest to the field's first number, or NaN if it has none. */
-double doc_first_number(const struct search_doc *doc, uint32_t field);
+/* The field's first number, or NaN if it has none. */
+struct numeric doc_first_number(const struct search_doc *doc, uint32_t field);
 bool doc_has_number_between(const struct search_doc *doc, uint32_t field, const struct numeric *min,
                             const struct numeric *max, int64_t *work);
 bool doc_has_point_within(const struct search_doc *doc, uint32_t field,

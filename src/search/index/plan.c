@@ -253,15 +253,6 @@ static enum plan_state add_proximity_operand(struct search_plan *plan, struct se
     return PLAN_DONE;
 }
 
-static void end_proximity(struct search_plan *plan, struct search_iterator *all)
-{
-    struct search_iterator *proximity = all->group.proximity;
-    /* It cannot skip, and reads positions, so the AND asks it last. */
-    proximity->estimate = UINT64_MAX;
-    if (proximity->group.count > 1) add_child(plan, all, proximity);
-    if (--plan->open_proximity_count == 0) plan->words.group.count = 0;
-}
-
 /* ---- Values that do not fit ----
  *
  * A clause on such a value is neither true nor false, as a comparison with NULL is in SQL. A
@@ -323,6 +314,24 @@ static struct search_iterator *admit_misfits(struct search_plan *plan,
     if (any->group.count == 0) return operand;
     add_child(plan, any, operand);
     any->is_planned = true;
+    return any;
+}
+
+/* The same for a slop or an order, since the words may be nearer in a field that is left out. */
+static struct search_iterator *admit_misfits_near(struct search_plan *plan,
+                                                  struct search_iterator *proximity)
+{
+    struct text_fields fields = { 0 };
+    for (uint32_t i = 0; i < proximity->group.count; i++) {
+        const struct search_iterator *operand = proximity->group.children[i];
+        *plan->context.work -= 1 + operand->group.count / 4;
+        for (uint32_t j = 0; j < operand->group.count; j++)
+            for (size_t k = 0; k < COUNT_OF(fields.bits); k++)
+                fields.bits[k] |= operand->group.children[j]->term.fields->bits[k];
+    }
+    struct search_iterator *any = create(plan, ITERATOR_OR, proximity->node);
+    add_misfits_of_words(plan, any, &fields);
+    add_child(plan, any, proximity);
     return any;
 }
 
@@ -392,6 +401,19 @@ static struct search_iterator *begin_node(struct search_plan *plan, const struct
 static enum plan_state complete(struct search_plan *plan, struct search_iterator **iterator,
                                 bool is_negated);
 
+static void end_proximity(struct search_plan *plan, struct search_iterator *all, bool is_negated)
+{
+    struct search_iterator *proximity = all->group.proximity;
+    if (proximity->group.count > 1) {
+        if (is_negated && plan->context.index->has_misfits)
+            proximity = admit_misfits_near(plan, proximity);
+        /* It cannot skip, and reads positions, so the AND asks it last. */
+        proximity->estimate = UINT64_MAX;
+        add_child(plan, all, proximity);
+    }
+    if (--plan->open_proximity_count == 0) plan->words.group.count = 0;
+}
+
 static enum plan_state add_operands(struct search_plan *plan, struct search_iterator *group,
                                     bool is_negated)
 {
@@ -414,7 +436,7 @@ static enum plan_state add_operands(struct search_plan *plan, struct search_iter
         group->group.next_node = node->next;
         if (*plan->context.work <= 0) return PLAN_MORE;
     }
-    if (group->group.proximity != NULL) end_proximity(plan, group);
+    if (group->group.proximity != NULL) end_proximity(plan, group, is_negated);
     return PLAN_DONE;
 }
 
@@ -426,7 +448,7 @@ static enum plan_state complete(struct search_plan *plan, struct search_iterator
     if (group->is_planned) return PLAN_DONE;
     enum query_kind kind = group->node->kind;
     enum plan_state state = group->node->first_child == NULL ? add_terms(plan, group)
-                            : kind == QUERY_PHRASE           ? add_phrase_words(plan, group)
+                            : kind == QUERY_PHRASE ? add_phrase_words(plan, group)
                                                    : add_operands(plan, group, is_negated);
     if (state != PLAN_DONE) return state;
 

@@ -143,8 +143,7 @@ static struct ranked_row rank(struct search_scan *scan, struct search_matches *m
         row.number = matches_distance(matches, match.doc, request->order_index, work);
     } else if (request->order == ORDER_BY_FIELD) {
         if (scan->index->definition->fields[request->order_index].type == FIELD_NUMERIC) {
-            struct doc_numbers numbers = doc_numbers_of(match.doc);
-            struct numeric first = doc_numbers_next(&numbers, request->order_index);
+            struct numeric first = doc_first_number(match.doc, request->order_index);
             row.number = first.real;
             row.remainder = first.remainder;
         } else if ((row.text = read_sort_text(scan, doc_key(match.doc), work)) == NULL) {

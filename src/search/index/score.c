@@ -334,7 +334,8 @@ static double distance_of_operands(struct search_scores *scores, int64_t *work)
 static double score_of_doc(const struct search_scores *scores, const struct search_doc *doc)
 {
     const struct search_definition *definition = scores->plan.context.index->definition;
-    double own = definition->score_field.size > 0 ? doc_first_number(doc, DOC_SCORE_FIELD) : NAN;
+    double own =
+        definition->score_field.size > 0 ? doc_first_number(doc, DOC_SCORE_FIELD).real : NAN;
     return (float)(isnan(own) ? definition->score : own);
 }
 

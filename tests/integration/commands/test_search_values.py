@@ -55,7 +55,8 @@ class Values(eirtest.TestCase):
                         (["*", "FILTER", "n", "-inf", "(%d" % number], keys[:at]),
                         (["@g:{%d} @n>%d" % (names[number], number - 1)], [keys[at]]),
                         (["@g:{%d} @n>%d" % (names[number], number)], [])):
-                    self.assertEqual(find(client, *words, "SORTBY", "n", index=index), wanted, words)
+                    found = find(client, *words, "SORTBY", "n", index=index)
+                    self.assertEqual(found, wanted, words)
             self.assertEqual(find(client, "*", "SORTBY", "n", "DESC", index=index), keys[::-1])
             rows = client.call("FT.SEARCH", index, "*", "SORTBY", "n", "WITHSORTKEYS",
                                "RETURN", 1, "n", "LIMIT", 0, 100)
@@ -84,7 +85,8 @@ class Values(eirtest.TestCase):
         client.call(*MISFITS)
         vector = ("PARAMS", 2, "v", struct.pack("<f", 0))
         for field, values, clauses in (
-                ("n", ["", "ten", [1, "x"], {}], ["@n:[0 10]", "@n:[5 3]", "@n==1", "ismissing(@n)"]),
+                ("n", ["", "ten", [1, "x"], {}],
+                 ["@n:[0 10]", "@n:[5 3]", "@n==1", "ismissing(@n)"]),
                 ("g", [42, ["y", 1]], ["@g:{y}", "@g:{y*}"]),
                 ("t", [1, ["desk", 1]], ["@t:desk", "desk", "des*", '"old desk"', "@t|u:desk"]),
                 ("p", ["", ["1,1", "1,89"]], ["@p:[1 1 5 km]"]),
@@ -100,6 +102,21 @@ class Values(eirtest.TestCase):
                         self.assertEqual(sorted(find(client, form % clause, *vector)),
                                          ["k:" + digit for digit in wanted], (form % clause, value))
         self.assertEqual(failures(client), (12, "k:1"))
+
+    def test_words_may_be_near_each_other_in_a_field_that_does_not_fit(self):
+        client = self.start_server().client()
+        client.call(*MISFITS)
+        for key, value in ("k:1", 1), ("k:2", "lamp"):
+            client.call("JSON.SET", key, "$", json.dumps({"t": value, "u": "old red desk"}))
+        self.assertEqual(find(client, "-((old desk)=>{$slop: 0})"), ["k:2"])
+        self.assertEqual(find(client, "-((@u:old @u:desk)=>{$slop: 0})"), ["k:1", "k:2"])
+
+    def test_the_filter_of_an_index_has_exact_integers(self):
+        client = self.start_server().client()
+        client.call("FT.CREATE", "i", "FILTER", "@n > %d" % 2**60, "SCHEMA", "n", "NUMERIC")
+        client.pipeline([("HSET", "low", "n", 2**60), ("HSET", "high", "n", 2**60 + 1),
+                         ("HSET", "empty", "n", ""), ("HSET", "word", "n", "ten")])
+        self.assertEqual(find(client, "*"), ["high"])
 
     def test_a_missing_value_differs_from_one_that_does_not_fit(self):
         client = self.start_server().client()

@@ -123,7 +123,8 @@ class Page(PagesCase, planner.PlannerCase):
         client.call("CONFIG", "SET", "requirepass", "secret")
         self.open(server.pages)
         self.browser.wait_text("#indexes li:first-child", '"товары"')
-        self.browser.wait_text("#indexes li:has(.warning)", '"tenant-99": has rejected values 1 time')
+        self.browser.wait_text("#indexes li:has(.warning)",
+                               '"tenant-99": has rejected values 1 time')
         self.assertEqual(self.browser.texts("#login"), [])
         self.scene("many-indexes")
         self.browser.evaluate("document.getElementById('more-indexes').click()")
