@@ -30,13 +30,13 @@ struct parser {
     int included;
     struct open_line *opens; /* owned; judged at the end */
     size_t open_count;
-    enum config_origin origin; /* of the line at hand, unless it is included */
-    size_t file_size;          /* what stands behind it in the text came with the command line */
-    size_t options_offset;     /* where the --options begin, behind standard input */
-    bool is_argument;          /* the line at hand is one of them, unless it is included */
-    bool has_password_in_file; /* before the arguments */
+    enum config_origin origin;  /* of the line at hand, unless it is included */
+    size_t file_size;           /* what stands behind it in the text came with the command line */
+    size_t options_offset;      /* where the --options begin, behind standard input */
+    bool is_argument;           /* the line at hand is one of them, unless it is included */
+    bool has_password_in_file;  /* before the arguments */
     bool has_password_argument; /* an argument has set requirepass, or included a file that did */
-    struct bytes line; /* at hand */
+    struct bytes line;          /* at hand */
     int64_t number;
 };
 
@@ -287,13 +287,13 @@ static bool module_read(struct parser *parser, const struct bytes *words, size_t
     const char *unused = config_redis_module_unused(words[0]);
     if (unused == NULL)
         return refuse(parser, "loadmodule is not supported: this server has no modules");
-    if (config_is_redisearch(words[0]))
-        search_arguments_read(&parser->config->search, words, count);
+    bool is_redisearch = config_is_redisearch(words[0]);
+    if (is_redisearch) search_arguments_read(&parser->config->search, words, count);
     enum config_bloom_module bloom = config_bloom_module_of(words[0]);
     if (bloom == CONFIG_BLOOM_VALKEY) parser->config->bloom.module = bloom;
     if (bloom == CONFIG_BLOOM_VALKEY && count == 1) return true;
     config_warn_of_ignored(parser->config, BYTES("loadmodule"), words[0],
-                           bloom == CONFIG_BLOOM_NONE, bytes_text(unused));
+                           bloom == CONFIG_BLOOM_NONE && !is_redisearch, bytes_text(unused));
     return bloom != CONFIG_BLOOM_REDIS || bloom_arguments_read(parser, words, count);
 }
 

@@ -287,7 +287,10 @@ const char *config_redis_module_unused(struct bytes path)
     if (bytes_equal(file, BYTES("libjson.so"))) return "JSON is built in";
     if (bytes_equal(file, BYTES("rejson.so")))
         return "JSON is built in, with the commands of valkey-json, some of which differ";
-    if (config_is_redisearch(path) || bytes_equal(file, BYTES("libsearch.so")))
+    if (config_is_redisearch(path))
+        return "search is built in, but lacks some of the module's commands and options. The line "
+               "makes search-default-dialect the module's, so set that before you remove it";
+    if (bytes_equal(file, BYTES("libsearch.so")))
         return "search is built in, but lacks some of the module's commands and options";
     if (bytes_equal(file, BYTES("redistimeseries.so")))
         return "modules are not supported; the commands of this one are unknown, and data "

@@ -14,8 +14,9 @@ static const struct config_word resp3_words[] = {
 static const struct config_row rows[] = {
     { .name = "search-default-dialect", .kind = &config_int, CONFIG_FIELD(search.default_dialect),
       .preset = "0", .max = 4, OF_QUERIES,
-      .text = "Dialect of a query that names none. With 0, it has the precedence of dialect 2, and "
-              "may use the forms of dialect 1 too.",
+      .text = "Dialect of a query that names none. 0 chooses none: a field then holds for the "
+              "words behind it, and any other query that dialects 1 and 2 read differently is "
+              "refused.",
       .more = "A loadmodule line for RediSearch turns 0 into 1, which is that module's default." },
     { .name = "search-timeout", .kind = &config_int, CONFIG_FIELD(search.timeout_ms),
       .preset = "30000", .max = INT32_MAX, OF_QUERIES,

@@ -107,11 +107,11 @@ static void run(struct bytes schema, struct bytes input)
     ensure(definition != NULL);
     lines_fini(&lines);
 
-    for (int is_dialect_1 = 0; is_dialect_1 < 2; is_dialect_1++) {
+    for (unsigned dialect = 0; dialect <= 2; dialect++) {
         error.text[0] = 0;
         lines_init(&lines, input, '\n');
         struct search_request *request =
-            search_request_create(definition, lines.argv, lines.argc, is_dialect_1, &error);
+            search_request_create(definition, lines.argv, lines.argc, dialect, &error);
         time_ms timeout_ms = -1;
         bool takes_some_shards = false;
         search_request_peek(lines.argv, lines.argc, &timeout_ms, &takes_some_shards);

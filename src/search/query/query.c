@@ -241,9 +241,9 @@ static struct query_node *parse_brackets(struct query_parser *parser, struct byt
         return field != NULL ? query_parse_vector_range(parser, field) : NULL;
     }
     lexer->at = start;
-    /* Three values are neither form, and are a syntax error whatever the field is. */
     unsigned count = query_count_values(parser);
-    if (count == 3) return query_parse_range(parser, NULL);
+    if (count == 3)
+        return parser_fail(parser, start, "Syntax error: three values are no range and no circle,");
     const struct search_field *field =
         parser_field(parser, name, offset, count == 4 ? FIELD_GEO : FIELD_NUMERIC);
     if (field == NULL) return NULL;

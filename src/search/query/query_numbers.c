@@ -13,8 +13,6 @@ bool query_bound_parse(struct bytes text, struct query_bound *bound)
 struct query_node *query_range(struct query_parser *parser, const struct search_field *field,
                                struct query_bound min, struct query_bound max)
 {
-    if (field == NULL) return parser_node(parser, QUERY_NONE);
-
     struct query_node *node = parser_node(parser, QUERY_RANGE);
     if (node == NULL) return NULL;
     node->field = (uint32_t)(field - parser->definition->fields);
@@ -89,8 +87,8 @@ struct query_node *query_parse_comparison(struct query_parser *parser,
 struct query_node *query_circle(struct query_parser *parser, const struct search_field *field,
                                 const struct search_circle *circle)
 {
-    struct query_node *node = parser_node(parser, field != NULL ? QUERY_RADIUS : QUERY_NONE);
-    if (node == NULL || field == NULL) return node;
+    struct query_node *node = parser_node(parser, QUERY_RADIUS);
+    if (node == NULL) return NULL;
     node->field = (uint32_t)(field - parser->definition->fields);
     node->circle = memcpy(parser_alloc_zero(parser, sizeof(*circle)), circle, sizeof(*circle));
     return node;

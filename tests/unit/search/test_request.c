@@ -34,25 +34,25 @@ static void tear_down(void)
 
 TEST_FIXTURE(set_up, tear_down);
 
-static bool parse_bytes(struct bytes query, struct bytes options, bool is_dialect_1)
+static bool parse_bytes(struct bytes query, struct bytes options, unsigned default_dialect)
 {
     struct spoken spoken = { .argv = { query }, .argc = 1 };
     spoken_add(&spoken, options);
     search_request_destroy(request);
     error.text[0] = 0;
-    request = search_request_create(definition, spoken.argv, spoken.argc, is_dialect_1, &error);
+    request = search_request_create(definition, spoken.argv, spoken.argc, default_dialect, &error);
     return request != NULL;
 }
 
 static void parse(const char *query, const char *options)
 {
-    bool is_parsed = parse_bytes(bytes_text(query), bytes_text(options), false);
+    bool is_parsed = parse_bytes(bytes_text(query), bytes_text(options), 0);
     ck_assert_msg(is_parsed, "%s: %s", query, error.text);
 }
 
 static void expect_error(struct bytes query, struct bytes options, const char *reason)
 {
-    ck_assert_msg(!parse_bytes(query, options, false), "no error '%s'", reason);
+    ck_assert_msg(!parse_bytes(query, options, 0), "no error '%s'", reason);
     ck_assert_msg(strstr(error.text, reason) != NULL, "'%s' lacks '%s'", error.text, reason);
 }
 
@@ -123,23 +123,27 @@ static const char *const trees[][3] = {
     { " * ", "", "all" },
     { "(*) (@g:{x})", "", "and(all,{x})" },
     { "Walking", "", "walking/walk" },
-    { "häuser", "LANGUAGE german", "häuser/haus" },
+    { "häuser", "LANGUAGE german", "hauser/haus" },
     { "@u:walking", "", "u:walking" },
-    { "@t|u:walking", "", "or(t:walking/walk,u:walking)" },
-    { "walking", "INFIELDS 1 u", "u:walking/walk" },
+    { "@t|u:walking", "", "walking/walk" },
+    { "walking the", "INFIELDS 1 u", "u:walking" },
     { "@t:x", "INFIELDS 1 u", "none" },
-    { "@off:x", D2, "none" },
     { "x the -of (it|is) y", D2, "and(x,y)" },
     { "-the", D2, "none" },
     { "x, y.z! b's c's", D2, "and(x,y,z,b,s,c,s)" },
-    { "x\\-y x-y x-1 3.14 007", D2, "and(x-y,x,not(y),x,-1,3.14,007)" },
+    { "x\\-y x-y x-1 3.14 007", D2, "and(phrase(x,y),x,not(y),x,1,phrase(3,14),007)" },
+    { "x>y<z “p” - — q", D2, "and(x,y,z,p,q)" },
+    { "-x\u00a0y @t:p\u3000q", D2, "and(not(x),y,t:p,q)" },
     { "-info -5x", D2, "and(not(info),not(5x))" },
-    { "Xy* *xy *xy* the* \"x y\"*", "", "and(xy..,..xy,..xy..,the..,x y..)" },
-    { "\"Walking the-dog\" \"runs\" \"the\"", "", "and(phrase(walking,dog),runs)" },
+    { "Xy* *xy *xy* the* \"x y\"*", "", "and(xy..,..xy,..xy..,the..,and0>(x,y..))" },
+    { "\"Walking the-dog\" \"runs\" \"the\"", "", "and(phrase(walking,the,dog),runs,the)" },
+    { "@t:the -@t:(it | \"is\") x -\"to be\"", D2,
+      "and(t:the,not(or(t:it,t:is)),x,not(phrase(to,be)))" },
+    { "x @t:$p \"?\" @t:(y $p) $p", D2 " PARAMS 2 p ?", "and(x,none,none,t:y)" },
     { "@u:\"\"", D2, "u:" },
     { "~x y", D2, "and(maybe(x),y)" },
     { "(x)=>{$weight: 2; $inorder: false;} y", D2, "and(x^2,y)" },
-    { "%Walking% %%the%% @t:%%% $p %%%", "PARAMS 2 p X*", "and(walking~1,the~2,t:x*~3)" },
+    { "%Walking% %%the%% @t:%%% $p %%%", "PARAMS 2 p X*", "and(walking~1,the~2,t:x~3)" },
     { "%x%%y%", D1, "and(x~1,y~1)" },
     { "w'X?\\**' w'$p' w'$p*' w''", "PARAMS 2 p y*", "and(w:x?\\**,w:y*,w:$p*,none)" },
     { "@g:{ w'R?d *' | x} @c:{w'R*'}", D2, "and(or({w:r?d *},{x}),{w:R*})" },
@@ -148,17 +152,24 @@ static const char *const trees[][3] = {
     { "(x y)=>{$slop: -1; $inorder: true} z", D2 " SLOP 0", "and0(and>(x,y),z)" },
     { "x y z*", D1 " SLOP 1", "and1(x,y,z..)" },
     { "x ismissing(@p) -ISMISSING( @p )", D1, "and(x,missing,not(missing))" },
-    { "ismissing | ismissing(@oak)", "VERBATIM", "or(ismissing,none)" },
+    { "ismissing | @g:{x} | ismissing(@p)", D1, "or(ismissing,{x},missing)" },
     { "@p:[-2.5 48 3 KM] @p:[$a -$a $a $u]", "PARAMS 4 a 1 u mi",
       "and(3000 m from -2.5 48,1609.34 m from 1 -1)" },
     { "*", "GEOFILTER p 1 2 10 ft", "and(3.048 m from 1 2,all)" },
-    { "@n:[1 2 3 m] | @p:[1 2]", "", "or(none,none)" },
 
     { "@g : { Red   Oak | the | \"A|b\" | x\\-y | user-1 | d\\ r* | *e }", D2,
-      "or({red oak},{the},{a|b},{x-y},{user-1},{d r..},{..e})" },
+      "or({red   oak},{the},{a|b},{x-y},{user-1},{d r..},{..e})" },
     { "@c:{Oak | \"\" | a\\b}", D2, "or({Oak},{},{a\\b})" },
-    { "@g:{$p | $p*} $p", "VERBATIM PARAMS 2 p X|y)*", "and(or({x|y)*},{x|y)*..}),x|y)*)" },
-    { "$p", "VERBATIM PARAMS 4 p $q q x", "$q" },
+    { "@g:{$p | $p*} $p", "VERBATIM PARAMS 2 p X|y)*", "and(or({x|y)*},{x|y)*..}),phrase(x,y))" },
+    { "@c:{a/b.c* | 1e-2f-3 | A@b.org | k:v,w | -x | a*b | it's \"x\" | $5.00 | a$b | x\\ }", "",
+      "or({a/b.c..},{1e-2f-3},{A@b.org},{k:v,w},{-x},{a*b},{it's \"x\"},{$5.00},{a$b},{x })" },
+    { "@c:{'a b' | *\"a}\"* | user:$p | *$p | a\\* | a\\\\*}", "PARAMS 2 p X",
+      "or({a b},{..a}..},{user:X},{..X},{a*},{a\\..})" },
+    { "@g:({x}|{y|z}) @a.b:[1 2] @a.b<=3", "", "and(or({x},{y},{z}),[1 2],[-inf 3])" },
+    { "@g:{x} | y z* p", D1, "and(or({x},{y z..}),p)" },
+    { "((w | x) | (y | (z | p))) (q (r (s)=>{$weight: 2} (u v)=>{$slop: 1}))", D2,
+      "and(or(w,x,y,z,p),and(q,r,s^2,and1(u,v)))" },
+    { "$p", "VERBATIM PARAMS 4 p $q q x", "q" },
 
     { "@n:[-inf +INF] @n:[.5,1e2] @a\\.b:[3]", D2, "and([-inf inf],[0.5 100],[3 3])" },
     { "@n:[(1 (2]", D2, "[1+1 2-1]" },
@@ -166,13 +177,12 @@ static const char *const trees[][3] = {
     { "@n==1 @n != 2 @n<=-3 @n>1", D2, "and([1 1],not([2 2]),[-inf -3],[1+1 inf])" },
     { "@n:[-$a $b]", "PARAMS 4 a 5 b (2", "[-5 2-1]" },
     { "*", "FILTER n 1 2 FILTER n 0 inf", "and([1 2],[0 inf],all)" },
-    { "@missing:{x} | @g:x | @t:[1 2]", "", "or(none,none,none)" },
 
     { "@g:{x} @n:[1 2] =>[KNN 2 @v $q]", VECTOR, "and({x},[1 2])" },
     { "-@v:[vector_range 0.5 $q]", VECTOR, "not(within 0.5)" },
     { "~@v:[VECTOR_RANGE 1 $q]=>{$yield_distance_as: d}", VECTOR, "maybe(within 1)" },
 
-    { "@t:'x y' z", "VERBATIM", "and(and(t:x,t:y),z)" },
+    { "(@t:'x y') z", "VERBATIM", "and(and(t:x,t:y),z)" },
     { "@t:'x y' z", D1, "and(t:x,t:y,t:z)" },
     { "@t:'x y' z", D2, "and(phrase(t:x,t:y),z)" },
 };
@@ -183,35 +193,119 @@ TEST_LOOP(a_query_becomes_its_tree, 0, COUNT_OF(trees))
     expect_tree(trees[_i][2]);
 }
 
-/* Each row has a query, its tree in dialect 1, and that in dialect 2. */
-static const char *const dialects[][3] = {
-    { "w x | y z", "or(and(w,x),and(y,z))", "or(and(w,x),and(y,z))" },
-    { "-x -y", "and(not(x),not(y))", "and(not(x),not(y))" },
-    { "@t:x @u:y", "and(t:x,u:y)", "and(t:x,u:y)" },
-    { "@t:-x @u:y", "and(not(t:x),u:y)", "and(not(t:x),u:y)" },
-    { "-x y", "not(and(x,y))", "and(not(x),y)" },
-    { "~x y", "maybe(and(x,y))", "and(maybe(x),y)" },
-    { "-x | y", "not(or(x,y))", "or(not(x),y)" },
-    { "-@g:{x} @n:[0 7]", "not(and({x},[0 7]))", "and(not({x}),[0 7])" },
-    { "@t:x y", "and(t:x,t:y)", "and(t:x,y)" },
-    { "@t:x | y", "or(t:x,t:y)", "or(t:x,y)" },
-    { "@g:{x} y | z", "and({x},or(y,z))", "or(and({x},y),z)" },
-    { "x y* | z", "and(x,or(y..,z))", "or(and(x,y..),z)" },
-    { "@g:{x} | y", "or({x},{y})", "or({x},y)" },
+/* Each row has a query, the value of $q, and the tree. */
+static const char *const typed[][3] = {
+    { "$q", "The Wi-Fi of (x) | @t:{y}*", "and(phrase(wi,fi),x,phrase(t,y))" },
+    { "$q", "state-of-the-art 3.0 C:\\dir\\_x",
+      "and(phrase(state,of,the,art),phrase(3,0),phrase(c,dir,_x))" },
+    { "$q", "to be", "none" },
+    { "@t:$q", "to be", "and(t:to,t:be)" },
+    { "x $q", "the", "x" },
+    { "x @t:$q", "", "and(x,none)" },
+    { "@u:$q", "", "u:" },
+    { "@g:{$q}", "", "{}" },
+    { "$q*", "lord of th", "and(lord,th..)" },
+    { "$q*", "lord of the ", "and(lord,the..)" },
+    { "$q*", "fast wi-f", "and(fast,and0>(wi,f..))" },
+    { "*$q*", "x y z", "and(..x,y,z..)" },
+    { "%%$q%%", "the x y-z", "and(x~2,and0>(y~2,z~2))" },
+    { "$q=>{$operator: or}", "the x y-z", "or(x,phrase(y,z))" },
+    { "@t:($q*)=>{$weight: 2; $operator: OR}", "x y", "or^2(t:x,t:y..)" },
+    { "@g:{x} %$q%=>{$operator: or}", "x y", "and({x},or(x~1,y~1))" },
+    { "$q=>{$operator: or}", "y-z", "phrase(y,z)" },
+    { "x $q=>{$operator: or}", "of the", "x" },
+    { "$q=>{$operator: and; $slop: 1}", "x y", "and1(x,y)" },
+    { "$q", "東京都 京", "and(phrase(東京,京都),京)" },
+    { "%$q%", "東京都", "phrase(東京,京都)" },
+    { "$q=>{$operator: or}", "x東京都", "or(x,東京,京都)" },
 };
 
-TEST_LOOP(only_dialect_1_has_its_precedence, 0, COUNT_OF(dialects))
+TEST_LOOP(a_parameter_is_cut_like_a_document, 0, COUNT_OF(typed))
+{
+    const struct bytes argv[] = {
+        bytes_text(typed[_i][0]), BYTES("VERBATIM"), BYTES("PARAMS"), BYTES("2"), BYTES("q"),
+        bytes_text(typed[_i][1])
+    };
+    request = search_request_create(definition, argv, COUNT_OF(argv), 0, &error);
+    ck_assert_msg(request != NULL, "%s: %s", typed[_i][0], error.text);
+    expect_tree(typed[_i][2]);
+}
+
+#define REFUSED NULL
+
+/* Each row has a query, its tree in dialect 1, that in dialect 2, and that without a dialect. */
+static const char *const dialects[][4] = {
+    { "w x | y z", "or(and(w,x),and(y,z))", "or(and(w,x),and(y,z))", "or(and(w,x),and(y,z))" },
+    { "-x -y", "and(not(x),not(y))", "and(not(x),not(y))", "and(not(x),not(y))" },
+    { "@t:x @u:y", "and(t:x,u:y)", "and(t:x,u:y)", "and(t:x,u:y)" },
+    { "@t:-x @u:y", "and(not(t:x),u:y)", "and(not(t:x),u:y)", "and(not(t:x),u:y)" },
+    { "(-x) (y | z)", "and(not(x),or(y,z))", "and(not(x),or(y,z))", "and(not(x),or(y,z))" },
+    { "@t:x | @t:y | @g:{z}", "or(t:x,or(t:y,{z}))", "or(t:x,t:y,{z})", "or(t:x,t:y,{z})" },
+    { "@t:x y", "and(t:x,t:y)", "and(t:x,y)", "and(t:x,t:y)" },
+    { "@t:x | y", "or(t:x,t:y)", "or(t:x,y)", "or(t:x,t:y)" },
+    { "@g:{x} @t:y|z", "and({x},or(t:y,t:z))", "or(and({x},t:y),z)", "and({x},or(t:y,t:z))" },
+    { "@t:\"x\" y* -z", "and(and(t:x,t:y..),not(z))", "and(t:x,y..,not(z))",
+      "and(and(t:x,t:y..),not(z))" },
+    { "-x y", "not(and(x,y))", "and(not(x),y)", REFUSED },
+    { "~x y", "maybe(and(x,y))", "and(maybe(x),y)", REFUSED },
+    { "-x | y", "not(or(x,y))", "or(not(x),y)", REFUSED },
+    { "-@g:{x} @n:[0 7]", "not(and({x},[0 7]))", "and(not({x}),[0 7])", REFUSED },
+    { "@g:{x} y | z", "and({x},or(y,z))", "or(and({x},y),z)", REFUSED },
+    { "x y* | z", "and(x,or(y..,z))", "or(and(x,y..),z)", REFUSED },
+    { "@g:{x} | y", "or({x},{y})", "or({x},y)", REFUSED },
+    { "@t:(x) y", "and(t:x,t:y)", "and(t:x,y)", REFUSED },
+    { "@t:x | @u:y", "or(t:x,none)", "or(t:x,u:y)", REFUSED },
+    { "x y=>{$weight: 2}", "and^2(x,y)", "and(x,y^2)", REFUSED },
+};
+
+TEST_LOOP(the_query_or_the_configuration_chooses_the_precedence, 0, COUNT_OF(dialects))
 {
     struct bytes query = bytes_text(dialects[_i][0]);
-    parse(dialects[_i][0], D1);
-    expect_tree(dialects[_i][1]);
-    ck_assert(parse_bytes(query, BYTES("VERBATIM"), true));
-    expect_tree(dialects[_i][1]);
+    for (unsigned dialect = 1; dialect <= 2; dialect++) {
+        ck_assert(parse_bytes(query, BYTES("VERBATIM"), dialect));
+        expect_tree(dialects[_i][dialect]);
+        ck_assert(parse_bytes(query, dialect == 1 ? BYTES(D1) : BYTES(D2), 3 - dialect));
+        expect_tree(dialects[_i][dialect]);
+    }
+    if (dialects[_i][3] == REFUSED) {
+        expect_error(query, BYTES(""), "DIALECT 2 or brackets, or set search-default-dialect");
+    } else {
+        parse(dialects[_i][0], "VERBATIM");
+        expect_tree(dialects[_i][3]);
+    }
+}
 
-    parse(dialects[_i][0], "VERBATIM");
-    expect_tree(dialects[_i][2]);
-    ck_assert(parse_bytes(query, BYTES(D2), true));
-    expect_tree(dialects[_i][2]);
+TEST(single_quotes_behind_a_field_are_brackets_if_the_configuration_chooses_dialect_2)
+{
+    ck_assert(parse_bytes(BYTES("@t:'x y' z"), BYTES("VERBATIM"), 2));
+    expect_tree("and(and(t:x,t:y),z)");
+}
+
+/* Each row has a query, its options, and a part of the error. */
+static const char *const misfits[][3] = {
+    { "-@oak:{x}", "", "Unknown field `oak` at offset 1" },
+    { "x | @t|oak:y", "", "Unknown field `oak` at offset 7" },
+    { "-ismissing(@oak)", "", "Unknown field `oak`" },
+    { "@oak>1", "", "Unknown field `oak`" },
+    { "-@g:x", "", "Expected a TEXT field, but `g` is a TAG field" },
+    { "-@g:[-inf inf]", "", "Expected a NUMERIC field, but `g` is a TAG field" },
+    { "@t:{x}", "", "Expected a TAG field, but `t` is a TEXT field" },
+    { "@n:[1 2 3 m]", "", "Expected a GEO field, but `n` is a NUMERIC field" },
+    { "-@off:x", "", "The TEXT field `off` has NOINDEX" },
+    { "x", "INFIELDS 1 off", "INFIELDS: The TEXT field `off` has NOINDEX" },
+    { "x", "INFIELDS 1 g", "INFIELDS: Expected a TEXT field, but `g` is a TAG field" },
+    { "*", "FILTER oak 1 2", "FILTER: Unknown field `oak`" },
+    { "*", "FILTER t 1 2", "FILTER: Expected a NUMERIC field, but `t` is a TEXT field" },
+    { "*", "GEOFILTER n 1 2 3 m", "GEOFILTER: Expected a GEO field, but `n` is a NUMERIC field" },
+};
+
+TEST_LOOP(a_clause_must_fit_its_field_in_every_dialect, 0, 5 * COUNT_OF(misfits))
+{
+    const char *const *row = misfits[_i / 5];
+    ck_assert(!parse_bytes(bytes_text(row[0]), bytes_text(row[1]), (unsigned)_i % 5));
+    ck_assert_msg(strstr(error.text, row[2]) != NULL, "'%s' lacks '%s'", error.text, row[2]);
+    buffer_printf(&text, "DIALECT %d%s%s", 1 + _i % 4, row[1][0] != 0 ? " " : "", row[1]);
+    expect_error(bytes_text(row[0]), buffer_bytes(&text), row[2]);
 }
 
 static const char *const errors[][3] = {
@@ -220,14 +314,21 @@ static const char *const errors[][3] = {
     { "x)\r\n", "", "Syntax error at offset 1 near )??" },
     { "x *", "", "Syntax error at offset 2" },
     { "\"x y", "", "Syntax error at offset 0" },
-    { "@g:{x-y}", "", "Syntax error at offset 5 near -y}" },
+    { "@g:{x-y", "", "Syntax error at offset 7" },
+    { "@g:{x | *}", "", "Syntax error at offset 9" },
+    { "@g:{$p}", "", "No such parameter `p`" },
+    { "@g:({x} y)", "", "Syntax error at offset 8" },
+    { "-@t:$p", "PARAMS 2 p ?", "A negated clause has no word" },
+    { "x -\"?\"", "", "A negated clause has no word" },
+    { "-@t:x", "INFIELDS 1 u", "A negated clause has no field of INFIELDS" },
+    { "(@g:{x} $p)=>{$operator: or}", "PARAMS 2 p y", "$operator must follow one parameter" },
+    { "(-$p)=>{$operator: or}", "PARAMS 2 p y", "$operator must follow one parameter" },
+    { "$p=>{$operator: xor}", "PARAMS 2 p y", "`and` or `or`" },
     { "@g:{}", "", "Syntax error at offset 4" },
     { "@n:[1 nan]", "", "Syntax error at offset 6" },
-    { "@n:[1 2 3]", "", "Syntax error at offset 8" },
+    { "@n:[1 2 3]", "", "Syntax error: three values" },
     { "@$f:x", "PARAMS 2 f t", "Syntax error at offset 1" },
     { "@t:(@u:x)", D2, "Syntax error at offset 4" },
-    { "x @missing:y", D2, "Unknown field `missing` at offset 2" },
-    { "@g:x", D2, "Expected a TEXT field, but `g` is a TAG field" },
     { "@g:{\"\"}", "", "INDEXEMPTY" },
     { "@t:\"\"", "", "INDEXEMPTY" },
     { "x $p", "PARAMS 2 P y", "No such parameter `p` at offset 2" },
@@ -238,11 +339,8 @@ static const char *const errors[][3] = {
     { "%x", "", "Syntax error at offset 2" },
     { "%%x% y", "", "Syntax error at offset 5" },
     { "%%%%x%%%%", "", "Syntax error at offset 3" },
-    { "@g:{x w'y'}", D2, "a pattern in a tag" },
-    { "@g:{w'y' x}", D2, "Syntax error at offset 9" },
     { "w'$p'", "", "No such parameter `p`" },
     { "ismissing(@g)", "", "INDEXMISSING" },
-    { "ismissing(@oak)", D2, "Unknown field `oak`" },
     { "ismissing(p)", "", "Syntax error at offset 10" },
     { "(x y)=>{$slop: -2}", "", "expected a count" },
     { "(x y)=>{$inorder: yes}", "", "true or false" },
@@ -251,8 +349,6 @@ static const char *const errors[][3] = {
     { "@p:[1 2 3 yd]", "", "Invalid GeoFilter unit" },
     { "@p:[1 86 3 m]", "", "Invalid GeoFilter lat/lon" },
     { "@p:[1 2 0 m]", "", "Invalid GeoFilter radius" },
-    { "@n:[1 2 3 m]", D2, "Expected a GEO field" },
-    { "*", "GEOFILTER n 1 2 3 m", "`n` is no GEO field" },
     { "*", "GEOFILTER p 181 2 3 m", "Invalid GeoFilter lat/lon" },
     { "x", "slop x", "`x` is no count" },
     { "x", "SCORER bm25std", "No such scorer bm25std" },
@@ -283,7 +379,6 @@ static const char *const errors[][3] = {
     { "*", "INKEYS 100001 k", "from 0 to 100000" },
     { "*", "PARAMS 3 a b c", "pairs" },
     { "*", "PARAMS 6 a 1 b 2 a 3", "Duplicate parameter `a`" },
-    { "*", "FILTER t 1 2", "`t` is no NUMERIC field" },
     { "*", "DIALECT 5", "DIALECT" },
 };
 
@@ -306,7 +401,7 @@ TEST(a_request_owns_its_options)
 {
     buffer_append_text(&text, "return 6 t AS x n g g sortby n desc limit 3 4 inkeys 2 k l "
                               "timeout 7 dialect 3 withsortkeys");
-    ck_assert(parse_bytes(BYTES("*"), buffer_bytes(&text), false));
+    ck_assert(parse_bytes(BYTES("*"), buffer_bytes(&text), 0));
     memset(text.data, 0, text.size);
     ck_assert_uint_eq(request->returned_count, 3);
     ck_assert(bytes_equal(request->returned[0].identifier, BYTES("t")));
@@ -366,27 +461,73 @@ static struct bytes repeated(const char *before, size_t count, const char *middl
 }
 
 static const char *const nestings[][2] = {
-    { "(", ")" }, { "-", "" }, { "~", "" }, { "@t:", "" }, { "(x|y ", ")" },
+    { "-", "" },
+    { "~", "" },
+    { "@t:", "" },
+    { "(x|(y ", "))" },
 };
 
 TEST_LOOP(every_kind_of_nesting_is_limited, 0, 2 * COUNT_OF(nestings))
 {
     const char *const *pair = nestings[_i / 2];
     struct bytes options = _i % 2 == 0 ? BYTES("") : BYTES(D1);
-    ck_assert(parse_bytes(repeated(pair[0], SEARCH_DEPTH_MAX, "x", pair[1]), options, false));
+    ck_assert(parse_bytes(repeated(pair[0], SEARCH_DEPTH_MAX, "x", pair[1]), options, 0));
     expect_error(repeated(pair[0], SEARCH_DEPTH_MAX + 1, "x", pair[1]), options, "nested");
     expect_error(repeated(pair[0], 100000, "x", pair[1]), options, "nested");
 }
 
+/* Each row has what stands before and behind the innermost operand, and the operator. */
+static const struct {
+    const char *before, *after;
+    enum query_kind kind;
+} chains[] = {
+    { "(", " | @g:{x})", QUERY_OR },
+    { "(@t:(x) | ", ")", QUERY_OR },
+    { "( ", " (@n:[1 2]) )", QUERY_AND },
+    { "(x ", ")", QUERY_AND },
+};
+
+TEST_LOOP(a_chain_of_one_operator_is_no_depth, 0, 3 * COUNT_OF(chains))
+{
+    typeof(chains[0]) chain = chains[_i / 3];
+    /* Dialect 1 would apply the field to all brackets behind it. */
+    unsigned dialect = _i == 4 ? 2 : (unsigned)_i % 3;
+    bool is_parsed =
+        parse_bytes(repeated(chain.before, 30000, "@g:{y}", chain.after), BYTES(""), dialect);
+    ck_assert_msg(is_parsed, "%s", error.text);
+    size_t count = 0;
+    ck_assert_int_eq(request->query->kind, chain.kind);
+    for (const struct query_node *child = request->query->first_child; child; child = child->next) {
+        count += child->first_child == NULL;
+        for (const struct query_node *leaf = child->first_child; leaf; leaf = leaf->next) count++;
+    }
+    ck_assert_uint_eq(count, 30001);
+}
+
+TEST(brackets_are_limited)
+{
+    ck_assert(parse_bytes(repeated("(", SEARCH_NODES_MAX, "x", ")"), BYTES(""), 0));
+    expect_error(repeated("(", SEARCH_NODES_MAX + 1, "x", ")"), BYTES(""), "nested");
+}
+
+TEST(the_words_of_a_parameter_count_as_nodes)
+{
+    buffer_append_text(&text, "PARAMS 2 p ");
+    spoken_repeat(&text, "x\t", SEARCH_NODES_MAX - 1);
+    ck_assert(parse_bytes(BYTES("$p=>{$operator: or}"), buffer_bytes(&text), 0));
+    buffer_append_text(&text, "x");
+    expect_error(BYTES("$p"), buffer_bytes(&text), "terms and operators");
+}
+
 TEST(size_nodes_and_vectors_are_limited)
 {
-    ck_assert(parse_bytes(repeated("x", SEARCH_QUERY_SIZE_MAX, "", ""), BYTES(""), false));
+    ck_assert(parse_bytes(repeated("x", SEARCH_QUERY_SIZE_MAX, "", ""), BYTES(""), 0));
     expect_error(repeated("x", SEARCH_QUERY_SIZE_MAX, "x", ""), BYTES(""), "Query exceeds");
-    ck_assert(parse_bytes(repeated("x ", SEARCH_NODES_MAX - 1, "", ""), BYTES(D2), false));
+    ck_assert(parse_bytes(repeated("x ", SEARCH_NODES_MAX - 1, "", ""), BYTES(D2), 0));
     expect_error(repeated("x ", SEARCH_NODES_MAX, "", ""), BYTES(D2), "terms and operators");
 
     const char *range = "@v:[VECTOR_RANGE 1 $q]";
-    ck_assert(parse_bytes(repeated(range, SEARCH_QUERY_VECTORS_MAX, "", ""), BYTES(VECTOR), false));
+    ck_assert(parse_bytes(repeated(range, SEARCH_QUERY_VECTORS_MAX, "", ""), BYTES(VECTOR), 0));
     expect_error(repeated(range, SEARCH_QUERY_VECTORS_MAX, range, ""), BYTES(VECTOR), "vectors");
 }
 
@@ -404,7 +545,7 @@ TEST(a_parameter_counts_each_time_that_it_is_named)
     struct buffer options = { 0 };
     buffer_append_text(&options, "PARAMS 2 p ");
     spoken_repeat(&options, "x", SEARCH_PARAMETER_BYTES_MAX / 4);
-    ck_assert(parse_bytes(repeated("$p ", 4, "", ""), buffer_bytes(&options), false));
+    ck_assert(parse_bytes(repeated("$p ", 4, "", ""), buffer_bytes(&options), 0));
     expect_error(repeated("$p ", 50000, "", ""), buffer_bytes(&options), "bytes at offset 12");
     buffer_fini(&options);
 }
