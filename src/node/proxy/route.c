@@ -87,6 +87,7 @@ static const struct {
     { "ft.aliasdel",    { .kind = ROUTE_INDEX, QUEUED } },
     { "ft.search",      { .kind = ROUTE_INDEX, QUEUED } },
     { "ft.aggregate",   { .kind = ROUTE_INDEX, QUEUED } },
+    { "ft.hybrid",      { .kind = ROUTE_INDEX, QUEUED } },
     { "ft.cursor|read", { .kind = ROUTE_INDEX, QUEUED } },
     { "ft.cursor|del",  { .kind = ROUTE_INDEX, QUEUED } },
     { "ft.info",        { .kind = ROUTE_INDEX, QUEUED } },

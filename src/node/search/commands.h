@@ -55,6 +55,7 @@ bool index_replies_flat(const struct call *call);
 /* ---- The functions of the rows ---- */
 
 void ft_search(struct call *call); /* also FT.TAGVALS, FT.EXPLAIN and FT.EXPLAINCLI */
+void ft_hybrid(struct call *call);
 void ft_profile(struct call *call);
 void ft_info(struct call *call);
 void ft_explain_key(struct call *call);

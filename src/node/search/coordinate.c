@@ -82,6 +82,7 @@ struct shard_profiles coordination_profiles(const struct coordination *coordinat
 static bool looks_like_knn(const struct call *call)
 {
     if (query_is_info(call)) return false;
+    if (query_is_hybrid(call)) return true;
     struct bytes query = call_arg(call, 2);
     return query.size > 0 && memmem(query.data, query.size, "=>", 2) != NULL;
 }

@@ -64,6 +64,7 @@ struct aggregation *cursors_create_aggregation(struct call *call,
                                            .hash_key = *hash_key_of(call),
                                            .seed = draw(call),
                                            .default_dialect = style->default_dialect,
+                                           .is_hybrid = query_is_hybrid(call),
                                            .has_older_member = !style->all_upgraded };
     size_t memory_max = engine_settings(call->engine)->memory_max;
     options.quota->bytes_max =

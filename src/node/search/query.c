@@ -18,8 +18,9 @@ struct query {
     struct coordination *coordination;
     struct query_style style;
     struct query_profile profile;
-    bool is_local; /* FT.INFO LOCAL */
-    bool may_omit; /* FT.INFO SOMESHARDS */
+    uint64_t began_ticks; /* of FT.HYBRID, whose reply has its time */
+    bool is_local;        /* FT.INFO LOCAL */
+    bool may_omit;        /* FT.INFO SOMESHARDS */
 };
 
 static void query_destroy(void *state)
@@ -113,7 +114,10 @@ static bool begin_coordination(struct call *call, struct query *query)
     query->run = NULL;
     if (!query->style.all_upgraded && !suits_older_shards(call, &query->style)) return false;
     enum query_command command = query_command_of(call);
-    if (command != READS_INFO)
+    if (query_is_hybrid(call))
+        hybrid_pipeline_peek(call->argv + 2, call->argc - 2, &query->style.timeout_ms,
+                             &query->may_omit);
+    else if (command != READS_INFO)
         (command == READS_AGGREGATION ? aggregate_pipeline_peek : search_request_peek)(
             call->argv + 2, call->argc - 2, &query->style.timeout_ms, &query->may_omit);
     query->coordination = coordination_create(&query->style, query->may_omit);
@@ -167,7 +171,8 @@ static void reply_own(struct call *call, const struct query *query)
 /* Runs one slice. False: the call is answered. */
 static bool step(struct call *call, struct query *query, struct yield *yield)
 {
-    if (query->coordination == NULL && needs_shards(call, query) && !begin_coordination(call, query))
+    if (query->coordination == NULL && needs_shards(call, query) &&
+        !begin_coordination(call, query))
         return false;
     if (query->coordination != NULL) {
         enum coordination_state state = coordination_step(query->coordination, call);
@@ -201,6 +206,8 @@ static void go_on(struct call *call, struct call *inner, struct query *query)
     }
     call->is_failed |= inner->is_failed;
     profile_charge(&query->profile, STAGE_REPLYING);
+    if (query_is_hybrid(call) && !call->is_failed)
+        reply_execution_time(call, node_of(call)->options.ticks() - query->began_ticks);
     if (query->style.is_profiled && !call->is_failed)
         reply_profile(call, start, &query->profile, coordination_profiles(query->coordination),
                       query->style.is_flat);
@@ -211,6 +218,21 @@ void ft_search(struct call *call)
 {
     struct query *query = call_yielded_state(call);
     go_on(call, call, query != NULL ? query : query_create(call));
+}
+
+void ft_hybrid(struct call *call)
+{
+    struct query *query = call_yielded_state(call);
+    /* Only for 0.6: its shards do not know the command. */
+    if (query == NULL && !members_are_upgraded(node_of(call))) {
+        reply_needs_upgrade(call, "FT.HYBRID");
+        return;
+    }
+    if (query == NULL) {
+        query = query_create(call);
+        query->began_ticks = node_of(call)->options.ticks();
+    }
+    go_on(call, call, query);
 }
 
 void ft_info(struct call *call)

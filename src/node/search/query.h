@@ -40,6 +40,8 @@ enum query_command {
 enum query_command query_command_of(const struct call *call);
 /* Whether the command needs only the definition and the figures of its index, and no documents. */
 bool query_is_info(const struct call *call);
+/* FT.HYBRID is an aggregation, with other arguments and another reply. */
+bool query_is_hybrid(const struct call *call);
 /* The kind of the parts with which shards answer the command. */
 enum part_kind query_part_kind(const struct call *call);
 /* Finds the call's index, if its client may read it. */
@@ -122,6 +124,8 @@ void reply_merged_tags(struct call *call, const struct merged_page *page, bool i
 /* Replies with `count` rows of a finished aggregation. False: they are too large. */
 bool reply_aggregated_rows(struct call *call, struct aggregation *aggregation, size_t first,
                            size_t count, bool is_flat);
+/* With FT.HYBRID, this must follow those rows. */
+void reply_execution_time(struct call *call, uint64_t elapsed_ns);
 void reply_aggregated_part(struct call *call, const struct aggregation *aggregation,
                            const struct query_part *part);
 /* What stands before and after `count` rows, each of which has `width` values in a flat reply. */

@@ -30,9 +30,13 @@ enum query_command query_command_of(const struct call *call)
         const char *name;
         enum query_command command;
     } rows[] = {
-        { "ft.search", READS_ROWS },         { "ft.aggregate", READS_AGGREGATION },
-        { "ft.info", READS_INFO },           { "ft.tagvals", READS_TAGS },
-        { "ft.explain", READS_EXPLANATION }, { "ft.explaincli", READS_EXPLANATION },
+        { "ft.search", READS_ROWS },
+        { "ft.hybrid", READS_AGGREGATION },
+        { "ft.aggregate", READS_AGGREGATION },
+        { "ft.info", READS_INFO },
+        { "ft.tagvals", READS_TAGS },
+        { "ft.explain", READS_EXPLANATION },
+        { "ft.explaincli", READS_EXPLANATION },
     };
     for (size_t i = 0; i < COUNT_OF(rows); i++)
         if (strcmp(call->command->name, rows[i].name) == 0) return rows[i].command;
@@ -43,6 +47,11 @@ bool query_is_info(const struct call *call)
 {
     enum query_command command = query_command_of(call);
     return command == READS_INFO || command == READS_EXPLANATION;
+}
+
+bool query_is_hybrid(const struct call *call)
+{
+    return strcmp(call->command->name, "ft.hybrid") == 0;
 }
 
 enum part_kind query_part_kind(const struct call *call)

@@ -1,4 +1,4 @@
-/* The rows of FT.AGGREGATE and FT.CURSOR READ, and a shard's part of an aggregation. */
+/* The rows of FT.AGGREGATE, FT.CURSOR READ and FT.HYBRID, and a shard's part of an aggregation. */
 #include "base/error_text.h"
 #include "base/number.h"
 #include "node/search/query.h"
@@ -50,7 +50,7 @@ static size_t write_column(struct call *call, const struct pipeline_column *colu
 static void write_row(struct call *call, const struct aggregate_pipeline *pipeline,
                       const struct datum *values, bool is_flat, size_t *value_count)
 {
-    if (!is_flat) {
+    if (!is_flat && !pipeline->is_hybrid) {
         reply_map(call, 2);
         reply_simple(call, "extra_attributes");
     }
@@ -64,8 +64,30 @@ static void write_row(struct call *call, const struct aggregate_pipeline *pipeli
         return;
     }
     resp_end_map(call->writer, mark, count);
+    if (pipeline->is_hybrid) return;
     reply_simple(call, "values");
     reply_array(call, 0);
+}
+
+/* The rows follow, and then reply_execution_time. */
+static void write_hybrid_head(struct call *call, bool is_flat, uint64_t total, size_t count)
+{
+    if (is_flat)
+        reply_array(call, 8);
+    else
+        reply_map(call, 4);
+    reply_simple(call, "total_results");
+    reply_integer(call, (int64_t)total);
+    reply_simple(call, "results");
+    reply_array(call, count);
+}
+
+void reply_execution_time(struct call *call, uint64_t elapsed_ns)
+{
+    reply_simple(call, "warnings");
+    reply_array(call, 0);
+    reply_simple(call, "execution_time");
+    reply_double(call, (double)elapsed_ns / 1e6);
 }
 
 /* Each row repeats the names, so a reply may be far larger than the aggregation's memory. */
@@ -76,13 +98,17 @@ bool reply_aggregated_rows(struct call *call, struct aggregation *aggregation, s
     struct output_mark start = output_mark(output);
     size_t output_max = output_memory(output) + reply_size_max(call), value_count = 0;
     bool fits = count <= SEARCH_ROWS_MAX;
-    reply_page_head(call, is_flat, aggregation_total(aggregation), count, 1);
+    bool is_hybrid = aggregation_pipeline(aggregation)->is_hybrid;
+    if (is_hybrid)
+        write_hybrid_head(call, is_flat, aggregation_total(aggregation), count);
+    else
+        reply_page_head(call, is_flat, aggregation_total(aggregation), count, 1);
     for (size_t i = 0; i < count && fits; i++) {
         write_row(call, aggregation_pipeline(aggregation),
                   aggregation_row_at(aggregation, first + i), is_flat, &value_count);
         fits = output_memory(output) <= output_max && value_count <= SEARCH_REPLY_VALUES_MAX;
     }
-    reply_page_tail(call, is_flat, aggregation_total(aggregation));
+    if (!is_hybrid) reply_page_tail(call, is_flat, aggregation_total(aggregation));
     if (fits) return true;
     output_rewind(output, start);
     reply_error(call, error_aggregation_reply_too_large);

@@ -85,6 +85,14 @@ const struct command node_search_rows[] = {
       .complexity = "O(N log N) for N documents that match.",
       .is_ours = true, .more = "[The reference of aggregations](aggregations.md) has the steps.",
       .summary = "Groups, computes and sorts the documents that match a query." },
+    { .name = "ft.hybrid", .run = ft_hybrid, .arity = -7, .flags = READS, OF_SEARCH,
+      .args = "index SEARCH=search{query [search-option...]} "
+              "VSIM=vsim{field vector [vsim-option...]} "
+              "[COMBINE=combine{method(RRF|LINEAR) count:integer [combine-option...]}] [step...] "
+              "[PARAMS=params{count:integer word...}] [TIMEOUT=milliseconds:integer]",
+      .complexity = "That of its two searches.", .is_ours = true,
+      .more = "[The reference of hybrid queries](search-hybrid.md) has the options.",
+      .summary = "Combines a search for keywords with one for a vector." },
     { .name = "ft.cursor", .arity = -2, OF_SEARCH, .complexity = "Depends on subcommand.",
       .is_ours = true, .subcommands = cursor_subcommands,
       .summary = "A container for the commands on the cursors of aggregations." },
