@@ -349,9 +349,10 @@ static struct datum read_operand(struct key_reading *reading, const struct entry
     if (!find_option_value(reading, entry, field, &item) ||
         !workspace_spend(space, item.value.size))
         return (struct datum){ .kind = DATUM_MISSING };
+    /* As a text, a word would be greater than every number. */
+    if (field->type == FIELD_NUMERIC)
+        return numeric_parse(item.value, &number) ? datum_exact(number) : datum_number(NAN);
     if (entry_type(entry) == VALUE_JSON) return datum_of_json(item.value, space);
-    if (field->type == FIELD_NUMERIC && numeric_parse(item.value, &number))
-        return datum_exact(number);
     return datum_text(workspace_keep(space, item.value));
 }
 

@@ -111,7 +111,7 @@ class Values(eirtest.TestCase):
         self.assertEqual(find(client, "-((old desk)=>{$slop: 0})"), ["k:2"])
         self.assertEqual(find(client, "-((@u:old @u:desk)=>{$slop: 0})"), ["k:1", "k:2"])
 
-    def test_the_filter_of_an_index_has_exact_integers(self):
+    def test_the_filter_of_an_index_compares_exact_integers_and_no_words(self):
         client = self.start_server().client()
         client.call("FT.CREATE", "i", "FILTER", "@n > %d" % 2**60, "SCHEMA", "n", "NUMERIC")
         client.pipeline([("HSET", "low", "n", 2**60), ("HSET", "high", "n", 2**60 + 1),
