@@ -18,6 +18,11 @@ struct query_node *query_range(struct query_parser *parser, const struct search_
     node->field = (uint32_t)(field - parser->definition->fields);
     node->min = min.is_excluded ? numeric_just_above(min.value) : min.value;
     node->max = max.is_excluded ? numeric_just_below(max.value) : max.value;
+    /* Only for 0.6: it would find the neighbours of an id too. A wider range is hardly changed. */
+    __int128 integer;
+    if (min.value.real == max.value.real && fabs(min.value.real) >= NUMERIC_LARGE_MIN &&
+        numeric_to_integer(min.value, &integer))
+        parser->request->new_in_0_7 = "exact integers above 2^53";
     return node;
 }
 
