@@ -1,5 +1,6 @@
 /* What search knows of Unicode: the classes of characters, and the foldings of a text. Only
- * characters.c knows utf8proc. Every function takes any bytes, and keeps those that are no UTF-8. */
+ * characters.c knows utf8proc. Every function takes any bytes, and keeps those that are no UTF-8.
+ */
 #ifndef EIR_SEARCH_CHARACTERS_H
 #define EIR_SEARCH_CHARACTERS_H
 

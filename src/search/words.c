@@ -45,16 +45,6 @@ static const char default_stop_words[] = "a an and are as at be but by for if in
                                          "to was will with";
 #define DEFAULT_STOP_WORD_COUNT 33
 
-void words_append_lower(struct bytes text, struct buffer *into)
-{
-    characters_append_lower(text, into);
-}
-
-void words_append_upper(struct bytes text, struct buffer *into)
-{
-    characters_append_upper(text, into);
-}
-
 /* ---- Languages ---- */
 
 static bool is_space(char byte)
@@ -323,7 +313,8 @@ static enum character_class class_of_point(const struct word_cutter *cutter, int
     if (point >= 0x80) return characters_class_of(point);
     /* A letter that the index has among its punctuation goes by its original case. */
     uint8_t original = (uint8_t)cutter->source.data[cutter->sequence_start];
-    switch (cutter->language->classes[cutter->point_at == 0 && original < 0x80 ? original : point]) {
+    switch (
+        cutter->language->classes[cutter->point_at == 0 && original < 0x80 ? original : point]) {
     case BYTE_SPACE: return CHARACTER_SPACE;
     case BYTE_PUNCTUATION: return CHARACTER_PUNCTUATION;
     case BYTE_ESCAPE: return class_of_backslash(cutter);
@@ -440,19 +431,6 @@ void words_append_folded(const struct search_language *language, struct bytes te
     size_t start = into->size;
     characters_append_folded(text, language->is_turkish, into);
     if (!language->keeps_accents) characters_strip_accents(into, start);
-}
-
-bool words_next(const struct search_language *language, struct bytes *rest, struct buffer *text)
-{
-    struct word_cutter cutter;
-    struct word word;
-    word_cutter_init(&cutter, language, *rest);
-    bool is_found = word_cutter_next(&cutter, &word);
-    text->size = 0;
-    if (is_found) buffer_append(text, word.text);
-    *rest = bytes_from(*rest, is_found ? word.end : rest->size);
-    word_cutter_fini(&cutter);
-    return is_found;
 }
 
 /* ---- Tags ---- */

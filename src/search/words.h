@@ -118,10 +118,4 @@ struct bytes words_accented_stem(struct search_language *language, const struct 
  * and is not trimmed. False at the end. */
 bool words_next_tag(char separator, bool keeps_case, struct bytes *rest, struct buffer *tag);
 
-/* These append a text in Unicode's lower or upper case. Bytes that are no UTF-8 are kept. */
-void words_append_lower(struct bytes text, struct buffer *into);
-void words_append_upper(struct bytes text, struct buffer *into);
-/* Takes the next word that is no stop word from `*rest`. False at the end. */
-bool words_next(const struct search_language *language, struct bytes *rest, struct buffer *word);
-
 #endif

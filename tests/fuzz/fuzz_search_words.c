@@ -18,15 +18,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static const struct alphabet {
     int32_t first, count;
 } alphabets[] = {
-    { 'a', 26 },   /* Latin */
-    { 0xe0, 160 }, /* Latin with accents */
-    { 0x3ac, 35 }, /* Greek */
-    { 0x430, 48 }, /* Cyrillic */
-    { 0x561, 39 }, /* Armenian */
-    { 0x5d0, 35 }, /* Hebrew */
-    { 0x621, 50 }, /* Arabic */
-    { 0x901, 77 }, /* Devanagari */
-    { 0xb85, 73 }, /* Tamil */
+    { 'a', 26 },     /* Latin */
+    { 0xe0, 160 },   /* Latin with accents */
+    { 0x3ac, 35 },   /* Greek */
+    { 0x430, 48 },   /* Cyrillic */
+    { 0x561, 39 },   /* Armenian */
+    { 0x5d0, 35 },   /* Hebrew */
+    { 0x621, 50 },   /* Arabic */
+    { 0x901, 77 },   /* Devanagari */
+    { 0xb85, 73 },   /* Tamil */
     { 0x2c6, 200 },  /* accents that combine */
     { 0xe01, 91 },   /* Thai */
     { 0x1100, 255 }, /* the letters of Hangul */
@@ -136,7 +136,8 @@ static void spell(struct bytes input, struct buffer *into)
     const struct alphabet *alphabet = &alphabets[input.size % COUNT_OF(alphabets)];
     for (size_t i = 0; i < input.size; i++) {
         uint8_t byte = (uint8_t)input.data[i];
-        int32_t point = byte == ' ' || byte == 'E' ? byte : alphabet->first + byte % alphabet->count;
+        int32_t point =
+            byte == ' ' || byte == 'E' ? byte : alphabet->first + byte % alphabet->count;
         uint8_t *room = (uint8_t *)buffer_reserve(into, 4);
         into->size += (size_t)utf8proc_encode_char(point, room);
     }

@@ -104,7 +104,7 @@ static struct datum load_indexed(struct row_source *source, const struct pipelin
         if (!workspace_spend(space, text.size)) break;
         if (load->is_lowered) {
             buffer_clear(&source->text);
-            words_append_lower(text, &source->text);
+            characters_append_lower(text, &source->text);
             text = buffer_bytes(&source->text);
         }
         if (document->value_count == 1) return datum_text(workspace_keep(space, text));
