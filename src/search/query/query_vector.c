@@ -323,7 +323,7 @@ void query_add_vsim(struct query_parser *parser, const struct vsim_clause *vsim)
     request->is_descending = request->has_scores = false;
     request->has_knn = range == NULL;
     if (range == NULL) return;
-    range->max = numeric_of_double(vsim->radius);
+    range->radius = vsim->radius;
     struct node_list operands = { 0 };
     if (request->query->kind != QUERY_ALL) node_list_add(&operands, request->query);
     node_list_add(&operands, range);
