@@ -96,7 +96,7 @@ uint64_t vector_scan_linked_id(const struct vector_scan *scan);
 void vector_scan_skip_linked(struct vector_scan *scan);
 /* The share of the graph's nodes whose vectors are alive. */
 double vector_scan_live_share(const struct vector_scan *scan);
-/* The width at which a search finds about 0.97 of so many nearest among embeddings of texts. */
+/* The width at which a search finds about 0.98 of so many nearest among embeddings of texts. */
 double vector_scan_default_width(const struct vector_scan *scan, double count);
 bool vector_scan_can_search(const struct vector_scan *scan, size_t width);
 /* Whether that also costs less than measuring this share of the graph's vectors. */

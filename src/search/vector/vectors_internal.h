@@ -85,7 +85,7 @@ struct vector_place {
 
 /* The work of vector_scan_narrow. */
 struct scan_range {
-    size_t width, usual_width;
+    size_t width;
     uint64_t *ids; /* owned, and sorted in the end; NULL: the graph has ruled out none */
     size_t count, hit_at;
     bool is_decided;

@@ -12,6 +12,11 @@
 #define COST_BY_ID    1024
 /* The first search for a radius is at least this wide. */
 #define RANGE_WIDTH_MIN 32
+/* Tight groups that lie far apart give a search no direction, and a few of them fill its beam. It
+ * can then miss the right group as a whole: with 30 vectors in each, one search in 140 did at a
+ * width of 64, one in 1,600 at 256, and none of 18,000 at 512. So by default, only a search of this
+ * width is believed that a radius is empty. */
+#define EMPTY_RANGE_WIDTH 1024
 
 static const struct vector_graph *graph_of(const struct vector_scan *scan)
 {
@@ -128,13 +133,13 @@ static bool has_passed(const struct vector_scan *scan, double bound)
            scan->hits[width / 2].distance_min > bound;
 }
 
-/* Tight groups that lie far apart give a search no direction, and one of them can fill its beam. It
- * then misses the right group as a whole. So only a wide search is believed that nothing is near.
- */
-static bool may_have_missed_all(const struct vector_scan *scan, double radius)
+/* Returns the width of the next search, or 0 if the last one is enough. */
+static size_t next_width(const struct vector_scan *scan, struct vector_radius radius)
 {
-    return scan->hits[0].distance_min > radius &&
-           scan->range.width < VECTOR_WIDTH_FACTOR * scan->range.usual_width;
+    size_t width = scan->range.width;
+    if (!has_passed(scan, radius.radius * (1 + radius.epsilon))) return width * VECTOR_WIDTH_FACTOR;
+    bool is_empty = scan->hits[0].distance_min > radius.radius;
+    return is_empty && radius.width == 0 && width < EMPTY_RANGE_WIDTH ? EMPTY_RANGE_WIDTH : 0;
 }
 
 static bool list_candidates(struct vector_scan *scan, double radius, int64_t *work)
@@ -158,18 +163,17 @@ bool vector_scan_narrow(struct vector_scan *scan, struct vector_radius radius, d
     struct scan_range *range = &scan->range;
     if (range->is_decided) return true;
     if (range->width == 0) {
-        /* Half of the narrowest search is reliable. */
-        range->usual_width = (size_t)vector_scan_default_width(scan, RANGE_WIDTH_MIN / 2.0);
-        range->width = MAX(radius.width != 0 ? radius.width : range->usual_width, RANGE_WIDTH_MIN);
+        size_t usual = (size_t)vector_scan_default_width(scan, RANGE_WIDTH_MIN / 2.0);
+        range->width = MAX(radius.width != 0 ? radius.width : usual, RANGE_WIDTH_MIN);
     }
-    double bound = radius.radius * (1 + radius.epsilon);
     while (range->ids == NULL) {
         if (scan->search == NULL && !vector_scan_should_search(scan, range->width, share)) break;
         if (!vector_scan_search(scan, range->width, work)) return false;
-        if (has_passed(scan, bound) && !may_have_missed_all(scan, radius.radius))
+        size_t width = next_width(scan, radius);
+        if (width == 0)
             range->ids = memory_alloc(range->width * sizeof(*range->ids));
         else
-            range->width *= VECTOR_WIDTH_FACTOR;
+            range->width = width;
     }
     if (range->ids != NULL && !list_candidates(scan, radius.radius, work)) return false;
     vector_scan_end_search(scan);

@@ -1,0 +1,74 @@
+"""Tests what a search of a graph finds at default settings."""
+import heapq
+import math
+import random
+import struct
+
+import eirtest
+from formats.graph_vectors import figure, wait_built
+
+
+def packed(vector):
+    return struct.pack("<%df" % len(vector), *vector)
+
+
+class Defaults(eirtest.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.server = self.start_server()
+        self.client = self.server.client()
+        self.chance = random.Random(1)
+
+    def draw(self, dimension):
+        return [self.chance.gauss(0, 1) for _ in range(dimension)]
+
+    def load(self, vectors, fields):
+        """Each field has a name and its further options."""
+        schema = [word for name, options in fields.items() for word in (
+            "v", "AS", name, "VECTOR", "HNSW", 6 + len(options), "TYPE", "FLOAT32",
+            "DIM", len(vectors[0]), "DISTANCE_METRIC", "L2", *options)]
+        self.client.call("FT.CREATE", "i", "SCHEMA", "n", "NUMERIC", *schema)
+        self.client.pipeline([("HSET", i, "n", i % 2, "v", packed(vector))
+                              for i, vector in enumerate(vectors)])
+        wait_built([self.server])
+
+    def search(self, query, vectors, count):
+        """The graph must answer, and not a scan."""
+        before = figure(self.server, "graph_searches")
+        replies = self.client.pipeline([
+            ("FT.SEARCH", "i", query, "NOCONTENT", "LIMIT", 0, count, "DIALECT", 2,
+             "PARAMS", 2, "q", packed(vector)) for vector in vectors])
+        self.assertGreaterEqual(figure(self.server, "graph_searches") - before, len(vectors))
+        return [set(map(int, reply[1:])) for reply in replies]
+
+    def test_the_default_width_finds_the_nearest_unless_a_user_has_chosen_another(self):
+        # Without clusters, so many dimensions are about as hard as embeddings of texts.
+        stored, queries = ([self.draw(20) for _ in range(count)] for count in (4000, 100))
+        self.load(stored, {"plain": (), "usual": ("EF_RUNTIME", 10), "narrow": ("EF_RUNTIME", 9)})
+        ranks = [heapq.nsmallest(400, range(len(stored)), key=lambda i: math.dist(stored[i], query))
+                 for query in queries]
+
+        def recall(field, k, options="", step=1):
+            query = "%s=>[KNN %d @%s $q HYBRID_POLICY BATCHES %s]" % (
+                "*" if step == 1 else "@n:[0 0]", k, field, options)
+            return sum(len(found.intersection([i for i in rank if i % step == 0][:k]))
+                       for found, rank in zip(self.search(query, queries, k), ranks)) / (100 * k)
+        for k in 1, 10, 100:
+            for step in 1, 2:
+                self.assertGreaterEqual(recall("plain", k, step=step), 0.95, (k, step))
+        self.assertGreaterEqual(recall("usual", 10), 0.95)
+        self.assertLess(recall("plain", 10, "EF_RUNTIME 10"), 0.9)
+        self.assertLess(recall("narrow", 10), 0.9)
+
+    def test_a_stored_vector_finds_its_group_within_a_radius(self):
+        stored = [[mean + self.chance.gauss(0, 0.05) for mean in center]
+                  for center in [self.draw(64) for _ in range(400)] for _ in range(30)]
+        self.load(stored, {"plain": ()})
+        found = self.search("@plain:[VECTOR_RANGE 2 $q]", stored[::10], 100)
+        self.assertEqual([i for i, keys in enumerate(found)
+                          if keys != set(range(i // 3 * 30, i // 3 * 30 + 30))], [])
+        self.assertEqual(self.search("@plain:[VECTOR_RANGE 2 $q]", [self.draw(64)], 100), [set()])
+
+
+if __name__ == "__main__":
+    eirtest.main()
