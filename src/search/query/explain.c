@@ -141,13 +141,20 @@ static void add_distance_name(struct explainer *explainer, const struct query_ve
     add_escaped(explainer, vector->distance_name);
 }
 
+/* A phrase with an affix or a fuzzy word is an AND. */
+static bool is_phrase(const struct query_node *node)
+{
+    struct query_proximity proximity = node->proximity;
+    return proximity.counts_stop_words && proximity.slop == 0 && proximity.is_in_order;
+}
+
 /* Writes a clause, or the name of an operator. */
 static void add_head(struct explainer *explainer, const struct query_node *node)
 {
     switch (node->kind) {
     case QUERY_ALL: add(explainer, "<WILDCARD>"); break;
     case QUERY_NONE: add(explainer, "<empty>"); break;
-    case QUERY_AND: add(explainer, "INTERSECT"); break;
+    case QUERY_AND: add(explainer, is_phrase(node) ? "EXACT" : "INTERSECT"); break;
     case QUERY_OR: add(explainer, "UNION"); break;
     case QUERY_NOT: add(explainer, "NOT"); break;
     case QUERY_PHRASE: add(explainer, "EXACT"); break;
@@ -178,7 +185,7 @@ static void add_head(struct explainer *explainer, const struct query_node *node)
 
 static void add_attributes(struct explainer *explainer, const struct query_node *node)
 {
-    if (query_has_proximity(node)) {
+    if (query_has_proximity(node) && !is_phrase(node)) {
         if (node->proximity.slop != QUERY_ANY_SLOP)
             buffer_printf(explainer->text, " SLOP %u", node->proximity.slop);
         if (node->proximity.is_in_order) add(explainer, " INORDER");

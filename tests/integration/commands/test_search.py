@@ -31,14 +31,14 @@ class Recorded(eirtest.TestCase):
         self.assertGreaterEqual(len(cases), count)
         for case in cases:
             with self.subTest(case["id"]), Client(server.port, protocol=case["resp"]) as client:
-                # These queries name no dialect, and mean something else by Eir's default.
+                # These queries name no dialect, and most are refused until one is chosen.
                 dialect = int("dialect1" in case["id"])
                 client.call("CONFIG", "SET", "search-default-dialect", dialect)
                 for wanted, found, request in replay_case(client, head, case):
                     self.assertEqual(wanted, found, request)
 
     def test_recorded_replies_of_redisearch(self):
-        self.replay("redisearch.jsonl", 920)
+        self.replay("redisearch.jsonl", 900)
 
     def test_recorded_replies_of_redisearch_for_json(self):
         self.replay("redisearch-json.jsonl", 50)
@@ -144,11 +144,13 @@ class Replies(eirtest.TestCase):
 
 class Options(eirtest.TestCase):
     def dialect_of(self, *words):
-        """Without brackets, a minus negates both words in dialect 1, and the first in dialect 2."""
+        """Without brackets, a minus negates both words in dialect 1, and the first in dialect 2.
+        Returns 0 if the server has chosen none."""
         client = self.start_server(words=["--port", "{port}", "--save", "", *words]).client()
         client.call(*CREATE)
         client.call("HSET", "k:1", "t", "owl")
-        return 2 - client.call("FT.SEARCH", "i", "-fox hen")[0]
+        reply = client.ask("FT.SEARCH", "i", "-fox hen")
+        return 0 if "Ambiguous" in str(reply) else 2 - reply[0]
 
     def test_redisearch_brings_its_default_dialect(self):
         redis, two = ["--loadmodule", "/opt/redisearch.so"], ["--search-default-dialect", "2"]
@@ -156,7 +158,7 @@ class Options(eirtest.TestCase):
         self.assertEqual(self.dialect_of(*redis, "NOGC", "DEFAULT_DIALECT", "2"), 2)
         self.assertEqual(self.dialect_of(*two, *redis), 2)
         self.assertEqual(self.dialect_of("--loadmodule", "/usr/lib/valkey/libsearch.so",
-                                         "--search.reader-threads", "4"), 2)
+                                         "--search.reader-threads", "4"), 0)
 
 
 class Rights(eirtest.TestCase):

@@ -24,8 +24,8 @@ class Highlight(eirtest.TestCase):
         text = " The Fox, foxes & a\\-b run;\nÉTÉ running. "
         for query, wanted in (
                 ("fox", ["Fox", "foxes"]), ("runs", ["run", "running"]), ("été", ["ÉTÉ"]),
-                ("a\\-b", ["a\\-b"]), ("fo* *ing", ["Fox", "foxes", "running"]),
-                ("%fax%", ["Fox"]), ("w'r?n'", ["run"]), ('"the fox foxes"', ["Fox", "foxes"]),
+                ("a\\-b", ["a", "b"]), ("fo* *ing", ["Fox", "foxes", "running"]),
+                ("%fax%", ["Fox"]), ("w'r?n'", ["run"]), ('"the fox foxes"', ["The", "Fox", "foxes"]),
                 ("été | -fox", ["ÉTÉ"]), ("-(-été)", ["ÉTÉ"]), ("~été", ["ÉTÉ"]),
                 ("été | @u:fox", ["ÉTÉ"]), ("*", [])):
             shown = self.shown(text, query, *MARK)

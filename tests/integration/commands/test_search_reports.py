@@ -40,7 +40,9 @@ class Alone(eirtest.TestCase):
                  "INTERSECT SLOP 1 INORDER WEIGHT 0.5 { x y }"),
                 (["@n:[(1 2.5] @n<0"], "INTERSECT { @n:[(1 2.5] @n:[-inf (0] }"),
                 (["-x y", "VERBATIM", "DIALECT", 1], "NOT { INTERSECT { x y } }"),
-                (["-x y", "VERBATIM"], "INTERSECT { NOT { x } y }"),
+                (["-x y", "VERBATIM", "DIALECT", 2], "INTERSECT { NOT { x } y }"),
+                (["$q*=>{$operator: or}", "PARAMS", 2, "q", "the 3.0 Wi-F"],
+                 "UNION { EXACT { 3 0 } EXACT { wi f* } }"),
                 (["@n==3=>[KNN 5 @v $p AS d]", *VECTOR], "KNN 5 @v AS d { @n:[3 3] }"),
                 (["@v:[VECTOR_RANGE 0.5 $p]", *VECTOR], "@v:[VECTOR_RANGE 0.5]"),
                 (["@g:{$x}", "PARAMS", 2, "x", "a}\n*"], r"@g:{a\}\x0a\*}")):
