@@ -14,10 +14,10 @@ void ranked_row_fini(struct ranked_row *row)
 
 static int compare_values(const struct ranked_row *a, const struct ranked_row *b, int64_t *work)
 {
-    if (a->text == NULL || b->text == NULL)
-        return isnan(a->number) ? 0
-                                : numeric_compare((struct numeric){ a->number, a->remainder },
-                                                  (struct numeric){ b->number, b->remainder });
+    if (a->text == NULL || b->text == NULL) {
+        if (a->number < b->number) return -1;
+        return a->number > b->number ? 1 : a->remainder - b->remainder;
+    }
     *work -= 2 + (int64_t)MIN(a->text->size, b->text->size) / 256;
     return bytes_compare(bytes_of(a->text->data, a->text->size),
                          bytes_of(b->text->data, b->text->size));
