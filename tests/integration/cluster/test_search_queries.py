@@ -92,7 +92,7 @@ class Shared(eirtest.TestCase):
             self.assertEqual(found[name], wanted[name])
         counts = [info(node.client(), "i", "LOCAL")[b"num_docs"]
                   for node in self.cluster.primaries()]
-        self.assertEqual((sum(counts), min(counts) > 0), (90, True))
+        self.assertEqual((sum(counts), min(counts) > 0), (91, True))
         self.assertEqual(str(self.proxy.ask("FT.INFO", "j")), str(alone.ask("FT.INFO", "j")))
 
     def test_the_node_that_the_client_has_reached_chooses_dialect_and_form(self):

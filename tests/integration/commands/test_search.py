@@ -134,6 +134,8 @@ class Replies(eirtest.TestCase):
         self.assertIn(b"search", [plain(each)[b"name"] for each in client.call("MODULE", "LIST")])
         names = client.call("ACL", "CAT", "search")
         self.assertIn(b"ft._list", names)
+        names.remove(b"ft.explainkey")
+        self.assertEqual(client.call("COMMAND", "GETKEYS", "FT.EXPLAINKEY", "i", "k"), [b"k"])
         for row in client.call("COMMAND", "INFO", *names):
             is_routed = not row[0].startswith(b"ft._") and row[0] not in (b"ft.cursor",
                                                                           b"ft.cursor|help")
