@@ -196,11 +196,13 @@ size_t characters_take_sequence(struct bytes text, bool is_turkish, struct seque
 
     size = sequence_size(text, size);
     if (size == 1) {
-        sequence->points[0] = is_turkish && first == 'I' ? DOTLESS_I : ascii_lower((char)first);
-        return size;
+        sequence->points[0] = ascii_lower((char)first);
+    } else {
+        decompose(bytes_of(text.data, size),
+                  UTF8PROC_DECOMPOSE | UTF8PROC_COMPAT | UTF8PROC_CASEFOLD | UTF8PROC_IGNORE,
+                  sequence);
     }
-    decompose(bytes_of(text.data, size),
-              UTF8PROC_DECOMPOSE | UTF8PROC_COMPAT | UTF8PROC_CASEFOLD | UTF8PROC_IGNORE, sequence);
+    if (is_turkish && first == 'I' && sequence->count == 1) sequence->points[0] = DOTLESS_I;
     compose(sequence);
     return size;
 }
