@@ -1,5 +1,6 @@
-/* Fuzzes the steps and expressions of FT.AGGREGATE, and the parts of shards. A request is refused
- * with a reason, or three shards give the result of one. A garbled part does no harm. */
+/* Fuzzes the steps and expressions of FT.AGGREGATE, the clauses of FT.HYBRID, and the parts of
+ * shards. A request is refused with a reason, or three shards give the result of one. A garbled
+ * part does no harm. */
 #include "base/digest.h"
 #include "search/aggregate/aggregation.h"
 #include "search_lines.h"
@@ -23,7 +24,9 @@ struct trial {
 static struct aggregation *create(struct trial *trial)
 {
     struct search_request *request;
+    bool is_hybrid = bytes_is_word(trial->lines.argv[0], "SEARCH");
     struct aggregation_options options = { .quota = &trial->quota,
+                                           .is_hybrid = is_hybrid,
                                            .has_older_member = trial->has_older_member };
     struct aggregation *aggregation = aggregation_create(
         trial->definition, trial->lines.argv, trial->lines.argc, &options, &request, &trial->error);
@@ -33,7 +36,8 @@ static struct aggregation *create(struct trial *trial)
     }
     time_ms timeout_ms = -1;
     bool takes_some_shards = false;
-    aggregate_pipeline_peek(trial->lines.argv, trial->lines.argc, &timeout_ms, &takes_some_shards);
+    (is_hybrid ? hybrid_pipeline_peek : aggregate_pipeline_peek)(
+        trial->lines.argv, trial->lines.argc, &timeout_ms, &takes_some_shards);
     ensure(request->timeout_ms == timeout_ms);
     search_request_destroy(request);
     return aggregation;
@@ -66,6 +70,10 @@ static void load(struct aggregation *aggregation, unsigned row, enum load_time t
                 ? datum_text(bytes_text(texts[choice % COUNT_OF(texts)]))
                 : make_number(aggregation_workspace(aggregation), choice, one->kind == LOAD_NUMBER);
     }
+    if (!pipeline->is_hybrid) return;
+    /* Even rows are those of the text search. Some keys are found by both searches. */
+    values[HYBRID_SLOT_KEY] = datum_text(bytes_of(&"abcdefg"[row % 7], 1));
+    values[row % 2 == 0 ? HYBRID_SLOT_DISTANCE : HYBRID_SLOT_SCORE] = (struct datum){ 0 };
 }
 
 /* A row's number is its slot too. */

@@ -72,7 +72,7 @@ class Applications(eirtest.TestCase):
 @unittest.skipUnless(os.environ.get("EIR_REDISVL"), "there is no RedisVL")
 class RedisVl(eirtest.TestCase):
     def check(self, port):
-        for job in "filters", "keywords", "hybrid", "router":
+        for job in "filters", "keywords", "hybrid", "fusion", "router":
             with self.subTest(job):
                 done = subprocess.run(
                     [os.path.join(os.environ["EIR_REDISVL"], "python"), "-I",

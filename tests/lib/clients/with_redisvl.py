@@ -7,7 +7,8 @@ import sys
 
 from redisvl.extensions.router import Route, SemanticRouter
 from redisvl.index import SearchIndex
-from redisvl.query import AggregateHybridQuery, CountQuery, FilterQuery, TextQuery, VectorQuery
+from redisvl.query import (AggregateHybridQuery, CountQuery, FilterQuery, HybridQuery, TextQuery,
+                           VectorQuery)
 from redisvl.query.filter import Geo, GeoRadius, Tag, Text
 from redisvl.utils.vectorize import CustomVectorizer
 
@@ -90,6 +91,31 @@ def hybrid():
                (True, True))
 
 
+def fusion():
+    """HybridQuery sends FT.HYBRID."""
+    index = menu()
+
+    def ask(**options):
+        return index.query(HybridQuery("honey", "text", embed("coffee"), "vector",
+                                       return_fields=["text"], **STOP, **options))
+
+    rows = ask()
+    expect((len(rows), texts(rows)), (10, ["coffee", "lemon honey"]))
+    for where in Tag("heat") == "cold", Text("text") % "ice":
+        expect(texts(ask(filter_expression=where, num_results=100)), ["coffee ice"])
+    rows = ask(vector_search_method="KNN", num_results=2 * COPIES, combination_method="RRF",
+               rrf_window=COPIES, yield_combined_score_as="both")
+    expect([round(1 / float(row["both"])) for row in rows], [61 + n // 2 for n in range(2 * COPIES)])
+    rows = ask(vector_search_method="RANGE", range_radius=0.3, combination_method="LINEAR",
+               linear_alpha=0.25, num_results=100, yield_text_score_as="words",
+               yield_vsim_score_as="near", yield_combined_score_as="both")
+    expect((len(rows), sorted(texts(rows))),
+           (3 * COPIES, ["coffee", "coffee ice", "lemon honey"]))
+    for row in rows:
+        wanted = 0.25 * float(row.get("words", 0)) + 0.75 * float(row.get("near", 0))
+        expect(abs(wanted - float(row["both"])) < 1e-6, True)
+
+
 def router():
     routes = [Route(name="leaves", references=DRINKS[:3]),
               Route(name="beans", references=DRINKS[3:5])]
@@ -103,5 +129,6 @@ def router():
     expect(desk("honey").name, "beans")
 
 
-{"filters": filters, "keywords": keywords, "hybrid": hybrid, "router": router}[JOB]()
+{"filters": filters, "keywords": keywords, "hybrid": hybrid, "fusion": fusion,
+ "router": router}[JOB]()
 print("done")

@@ -193,6 +193,17 @@ async function nodeRedis() {
   const iterators = new Map(profile).get("Iterators profile"); // names and values in turn
   assert.deepEqual([results.total, iterators[iterators.indexOf("Counter") + 1]], [3, 3]);
   assert.equal(sums((await ft.profileAggregate("menu", "*", { STEPS })).results).length, 3);
+
+  const v = { type: "VECTOR", ALGORITHM: "FLAT", TYPE: "FLOAT32", DIM: 1, DISTANCE_METRIC: "L2" };
+  const blob = (number) => Buffer.from(new Float32Array([number]).buffer);
+  await ft.create("both", { text: "TEXT", v });
+  await client.hSet("drink:4", { v: blob(1) });
+  const both = await ft.hybrid("both", {
+    SEARCH: { query: "sugar" },
+    VSIM: { field: "@v", vector: "$v", method: { type: "KNN", K: 3 } },
+    PARAMS: { v: blob(2) },
+  });
+  assert.deepEqual([both.totalResults, both.results.map((row) => row.__key)], [2, ["drink:2", "drink:4"]]);
 }
 
 async function glide() {
