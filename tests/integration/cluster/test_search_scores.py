@@ -1,5 +1,6 @@
 """Tests scores as clients see them, on one server and merged from three shards.
 tests/unit/search/test_score.c compares the numbers with a model."""
+import math
 import random
 import struct
 
@@ -30,11 +31,18 @@ class OneServer(eirtest.TestCase):
         server = self.start_server()
         server.call(*CREATE)
         server.call("HSET", "k:1", "body", "fox", "n", 7, "rank", 0.5)
-        request = "FT.SEARCH i fox WITHSCORES SORTBY n WITHSORTKEYS RETURN 1 n".split()
+        request = "FT.SEARCH i fox WITHSCORES SORTBY n WITHSORTKEYS RETURN 1 n SCORER TFIDF".split()
         self.assertEqual(server.call(*request), [1, b"k:1", b"0.5", b"#7", [b"n", b"7"]])
         row, = server.client(protocol=3).call(*request)["results"]
         self.assertEqual(list(row.items())[:3],
                          [("id", b"k:1"), ("score", 0.5), ("sortkey", b"#7")])
+
+    def test_the_default_scorer_is_the_bm25_of_redis_8(self):
+        client = self.start_server().client()
+        client.call(*CREATE)
+        client.pipeline([("HSET", "k:1", "body", "the fox"), ("HSET", "k:2", "body", "x y z")])
+        (_, score), = scored(client, "fox")
+        self.assertAlmostEqual(score, math.log(2) * 2.2 / (1 + 1.2 * (0.25 + 0.75 / 2)), places=6)
 
     def test_a_change_of_only_the_score_field_changes_the_order(self):
         client = self.start_server().client()
@@ -44,7 +52,7 @@ class OneServer(eirtest.TestCase):
         for rank, wanted in ((2, [(b"k:2", 2), (b"k:1", 1)]), (0, [(b"k:1", 1), (b"k:2", 0)]),
                              ("nan", [(b"k:1", 1), (b"k:2", 1)])):
             client.call("HSET", "k:2", "rank", rank)
-            self.assertEqual(scored(client, "fox"), wanted)
+            self.assertEqual(scored(client, "fox", "SCORER", "TFIDF"), wanted)
 
     def test_a_stem_in_the_language_of_its_document_has_a_share(self):
         client = self.start_server().client()
@@ -55,7 +63,7 @@ class OneServer(eirtest.TestCase):
         marked = scored(client, "running | ismissing(@t)", "SCORER", "DISMAX")
         self.assertEqual(marked, [(b"k:1", 3), (b"k:2", 1), (b"k:3", 1)])
         # The word has 2 * 1 and its stem 3 * 2. The stem is not the most frequent word.
-        self.assertEqual(scored(client, "running")[0], (b"k:1", (2 + 6) / 2))
+        self.assertEqual(scored(client, "running", "SCORER", "TFIDF")[0], (b"k:1", (2 + 6) / 2))
 
 
 class Shards(eirtest.TestCase):

@@ -8,28 +8,29 @@ CREATE = ("FT.CREATE", "i", "PREFIX", 1, "k:", "FILTER", "@state != 'hidden'", "
 DOCUMENTS = {
     "k:1": ("t", "fresh bread and strong coffee", "g", "bakery", "at", "2.3522,48.8566"),
     "k:2": ("t", "bread of the day, fresh", "g", "market", "at", "2.1301 48.8014"),
-    "k:3": ("t", "schöne Gärten", "lang", "german", "at", "179.99,-16.8"),
+    "k:3": ("t", "schöne Gärten, Häuser", "lang", "german", "at", "179.99,-16.8"),
     "k:4": ("t", "", "g", "bar", "at", "-179.99,-16.8"),
     "k:5": ("t", "fresh bread", "state", "hidden"),
     "k:6": ("t", "fresh bread", "at", "somewhere"),
 }
 # Each query has the numbers of the keys that it finds.
 QUERIES = {
-    ("*",): "1234",
+    ("*",): "12346",
     ("%cofee%",): "1",
     ("%garten%",): "3",
     ("*ron*",): "1",
     ("w'g?rt*'",): "3",
     ("@g:{w'ba*r*'}",): "14",
-    ("w'?*'",): "123",
-    ("bread fresh", "SLOP", 0): "1",
-    ("bread fresh", "SLOP", 1): "12",
+    ("w'?*'",): "1236",
+    ("bread fresh", "SLOP", 0): "16",
+    ("bread fresh", "SLOP", 1): "126",
     ("(bread fresh)=>{$inorder: true}",): "2",
-    ("garten",): "",
-    ("garten", "LANGUAGE", "german"): "3",
-    ("breads",): "12",
+    ("garten",): "3",
+    ("häusern",): "",
+    ("häusern", "LANGUAGE", "german"): "3",
+    ("breads",): "126",
     ("breads", "VERBATIM"): "",
-    ("ismissing(@g)",): "3",
+    ("ismissing(@g)",): "36",
     ('@t:""',): "4",
     ("@at:[2.35 48.85 5 km]",): "1",
     ("@at:[180 -16.8 1 mi]",): "34",
@@ -69,10 +70,10 @@ class Terms(eirtest.TestCase):
         fill(client)
         client.pipeline([("HDEL", "k:3", "lang"), ("HDEL", "k:5", "state"),
                          ("HSET", "k:1", "state", "hidden")])
-        self.assertEqual(found(client, "garten", "LANGUAGE", "german"), "")
-        self.assertEqual(found(client, "bread"), "25")
+        self.assertEqual(found(client, "häusern", "LANGUAGE", "german"), "")
+        self.assertEqual(found(client, "bread"), "256")
         client.call("FT.DROPINDEX", "i", "DD")
-        self.assertEqual(sorted(client.call("KEYS", "*")), [b"k:1", b"k:6"])
+        self.assertEqual(sorted(client.call("KEYS", "*")), [b"k:1"])
 
     def test_a_word_on_which_the_stemmer_fails_is_found_as_it_is_written(self):
         word = "ίσαίσα"  # libstemmer 2.2 returns NULL for it
