@@ -78,14 +78,14 @@ static bool accept_bar(struct query_parser *parser)
 }
 
 /* What has been read inside one pair of brackets, or outside all. */
-struct level {
+struct bracket_level {
     struct node_list operands, alternatives; /* of a space, and of a bar */
     bool is_run;                             /* the alternatives begin with plain words */
 };
 
 /* Both add an operand to the level, and return true if another follows. If not, `*node` becomes
  * the whole level. */
-static bool add_as_dialect_2(struct query_parser *parser, struct level *level,
+static bool add_as_dialect_2(struct query_parser *parser, struct bracket_level *level,
                              struct query_node **node)
 {
     node_list_add(&level->operands, *node);
@@ -97,7 +97,7 @@ static bool add_as_dialect_2(struct query_parser *parser, struct level *level,
     return false;
 }
 
-static bool add_as_dialect_1(struct query_parser *parser, struct level *level,
+static bool add_as_dialect_1(struct query_parser *parser, struct bracket_level *level,
                              struct query_node **node, const char *ends)
 {
     node_list_add(&level->alternatives, *node);
@@ -112,7 +112,7 @@ static bool add_as_dialect_1(struct query_parser *parser, struct level *level,
     return goes_on;
 }
 
-static void open_brackets(struct query_parser *parser, struct level *level)
+static void open_brackets(struct query_parser *parser, struct bracket_level *level)
 {
     for (;;) {
         if (parser->binding != BINDING_DIALECT_2 && level->alternatives.first == NULL)
@@ -125,7 +125,7 @@ static void open_brackets(struct query_parser *parser, struct level *level)
             return;
         }
         buffer_append(&parser->levels, bytes_of(level, sizeof(*level)));
-        *level = (struct level){ 0 };
+        *level = (struct bracket_level){ 0 };
     }
 }
 
@@ -136,7 +136,7 @@ static struct query_node *parse_expression(struct query_parser *parser, const ch
 {
     struct buffer *levels = &parser->levels;
     size_t outside = levels->size;
-    struct level level = { 0 };
+    struct bracket_level level = { 0 };
     for (;;) {
         open_brackets(parser, &level);
         struct query_node *node = parse_operand(parser, levels->size == outside ? ends : "");
@@ -200,11 +200,13 @@ static struct query_node *parse_text_clause(struct query_parser *parser, struct 
     struct text_scope outer = parser->scope;
     parser->scope.fields = text_fields_select(outer.fields, fields, true);
     parser->scope.is_named = true;
-    bool is_left_out = !outer.is_named && text_fields_are_empty(parser->scope.fields);
+    /* The second reading of a query is only compared, so it keeps such a clause. */
+    bool is_compared = parser->rules == RULES_UNCHOSEN && parser->binding == BINDING_DIALECT_1;
+    bool is_left_out = text_fields_are_empty(parser->scope.fields) && !is_compared;
     struct query_node *node = parse_in_scope(parser);
     parser->scope = outer;
     if (is_left_out && parser->negation_count > 0)
-        return parser_nothing(parser, offset, "no field of INFIELDS");
+        return parser_nothing(parser, offset, "no field within INFIELDS or the outer field");
     if (node != NULL) return node;
     parser->request->new_in_0_7 = "a filter without a word";
     return parser_nothing(parser, offset, "no word");

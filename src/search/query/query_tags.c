@@ -72,6 +72,7 @@ static bool accept_parameter(struct query_parser *parser, bool is_first)
 static void note_literal(struct query_parser *parser, struct bytes text)
 {
     struct lexer lexer = { .text = text };
+    lexer_accept(&lexer, "$");
     while (lexer_word(&lexer).size > 0) lexer_accept(&lexer, " ");
     if (lexer.at < text.size) parser->request->new_in_0_7 = "a tag with unescaped punctuation";
 }
@@ -91,8 +92,7 @@ static void read_literal(struct query_parser *parser)
         lexer->at = ahead.at;
     }
     if (lexer->at == start) parser_fail_syntax(parser);
-    size_t from = start + (lexer_peek(&(struct lexer){ lexer->text, start }, 0) == '$');
-    note_literal(parser, bytes_of(lexer->text.data + from, lexer->at - from));
+    note_literal(parser, bytes_of(lexer->text.data + start, lexer->at - start));
 }
 
 static struct query_node *tag_node(struct query_parser *parser, const struct search_field *field,

@@ -147,9 +147,8 @@ static struct query_node *single_word(struct term_cutter *words, const struct wo
                    text_fields_select(term->scope.fields, parser->unstemmed_fields, false))) {
         node->stem = parser_keep(parser, words_stem(parser->stemmer, word->accented));
         /* Only for 0.6: it makes two terms of this, so its statistics have another size. */
-        if (term->scope.is_named &&
-            !text_fields_are_empty(
-                text_fields_select(term->scope.fields, parser->unstemmed_fields, true)))
+        if (term->scope.is_named && !text_fields_are_empty(text_fields_select(
+                                        term->scope.fields, parser->unstemmed_fields, true)))
             parser->request->new_in_0_7 = "one clause for fields with and without NOSTEM";
     }
     return node;

@@ -102,7 +102,8 @@ class Shared(eirtest.TestCase):
         fill(alone.client())
         fill(self.proxy)
         query = ("FT.SEARCH", "i", "-fox dog", "NOCONTENT")
-        before = alone.call(*query)
+        self.assertIn("Ambiguous", str(node.client().ask(*query)))
+        before = alone.call(*query, "DIALECT", 2)
         for each in alone, node:
             each.call("CONFIG", "SET", "search-default-dialect", 1,
                       "search-resp3-replies", "arrays")

@@ -25,7 +25,8 @@ class Highlight(eirtest.TestCase):
         for query, wanted in (
                 ("fox", ["Fox", "foxes"]), ("runs", ["run", "running"]), ("été", ["ÉTÉ"]),
                 ("a\\-b", ["a", "b"]), ("fo* *ing", ["Fox", "foxes", "running"]),
-                ("%fax%", ["Fox"]), ("w'r?n'", ["run"]), ('"the fox foxes"', ["The", "Fox", "foxes"]),
+                ("%fax%", ["Fox"]), ("w'r?n'", ["run"]),
+                ('"the fox foxes"', ["The", "Fox", "foxes"]),
                 ("été | -fox", ["ÉTÉ"]), ("-(-été)", ["ÉTÉ"]), ("~été", ["ÉTÉ"]),
                 ("été | @u:fox", ["ÉTÉ"]), ("*", [])):
             shown = self.shown(text, query, *MARK)

@@ -82,14 +82,16 @@ class Meaning(eirtest.TestCase):
     def test_typed_text_is_one_parameter_also_before_knn(self):
         self.fill(DOCUMENTS)
         for form in "%s", "(%s)=>[KNN 9 @v $v]":
-            self.assertEqual({(query, text): self.found(form % query, "PARAMS", 4, "q", text,
-                                                        "v", VECTOR) for query, text in TYPED}, TYPED)
+            found = {(query, text): self.found(form % query, "PARAMS", 4, "q", text, "v", VECTOR)
+                     for query, text in TYPED}
+            self.assertEqual(found, TYPED)
 
     def test_a_filter_neither_vanishes_nor_widens(self):
         self.fill(DOCUMENTS)
         for line, keys in FILTERS.items():
             query, _, dialect = line.partition(" DIALECT ")
-            self.assertEqual(self.found(query, *(("DIALECT", dialect) if dialect else ())), keys, line)
+            options = ("DIALECT", dialect) if dialect else ()
+            self.assertEqual(self.found(query, *options), keys, line)
 
     def test_the_configured_dialect_holds_for_aggregations_too(self):
         self.fill(DOCUMENTS)
@@ -104,11 +106,13 @@ class Meaning(eirtest.TestCase):
 
     def test_a_query_without_a_dialect_is_read_as_in_dialect_1_or_refused(self):
         chance = random.Random(1)
-        self.fill({f"{n};": ("t", chance.choice(("x", "y", "x y", "z")), "dept", chance.choice("xyz"),
-                             "g", chance.choice("xy")) for n in range(60)})
+        self.fill({f"{n};": ("t", chance.choice(("x", "y", "x y", "z")),
+                             "dept", chance.choice("xyz"), "g", chance.choice("xy"))
+                   for n in range(60)})
 
         def operand(depth):
-            signs = "".join(chance.choices(("-", "~", "@t:", "@dept:"), k=chance.choice((0, 0, 1, 2))))
+            count = chance.choice((0, 0, 1, 2))
+            signs = "".join(chance.choices(("-", "~", "@t:", "@dept:"), k=count))
             if depth > 0 and chance.random() < 0.3:
                 return f"{signs}({expression(depth - 1)})"
             return signs + chance.choice(("x", "y", "z*", "the", '"x y"', "%x%", "@g:{x}"))
@@ -124,7 +128,7 @@ class Meaning(eirtest.TestCase):
             is_refused = isinstance(found, ReplyError)
             counts[is_refused] += 1
             if is_refused:
-                self.assertIn("Ambiguous", str(found), query)
+                self.assertRegex(str(found), "^Ambiguous|^A negated clause has no field", query)
             else:
                 self.assertEqual(found, self.found(query, "DIALECT", 1), query)
         self.assertGreater(min(counts.values()), 400)
@@ -132,7 +136,8 @@ class Meaning(eirtest.TestCase):
     def test_the_log_says_what_loading_redisearch_changes(self):
         server = self.start_server(words=["--port", "{port}", "--save", "",
                                           "--loadmodule", "/opt/redisearch.so"])
-        self.assertRegex(server.log(), "redisearch.so.* applies only in part: .*search-default-dialect")
+        self.assertRegex(server.log(),
+                         "redisearch.so.* applies only in part: .*search-default-dialect")
 
 
 if __name__ == "__main__":
