@@ -41,7 +41,10 @@ enum query_command query_command_of(const struct call *call);
 /* Whether the command needs only the definition and the figures of its index, and no documents. */
 bool query_is_info(const struct call *call);
 /* FT.HYBRID is an aggregation, with other arguments and another reply. */
-bool query_is_hybrid(const struct call *call);
+static inline bool query_is_hybrid(const struct call *call)
+{
+    return strcmp(call->command->name, "ft.hybrid") == 0;
+}
 /* The kind of the parts with which shards answer the command. */
 enum part_kind query_part_kind(const struct call *call);
 /* Finds the call's index, if its client may read it. */

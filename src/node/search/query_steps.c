@@ -49,11 +49,6 @@ bool query_is_info(const struct call *call)
     return command == READS_INFO || command == READS_EXPLANATION;
 }
 
-bool query_is_hybrid(const struct call *call)
-{
-    return strcmp(call->command->name, "ft.hybrid") == 0;
-}
-
 enum part_kind query_part_kind(const struct call *call)
 {
     if (query_is_info(call)) return PART_INFO;

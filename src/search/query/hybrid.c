@@ -57,8 +57,8 @@ static bool read_score_name(struct arguments *arguments, struct hybrid_clauses *
 typedef bool (*option_reader)(struct arguments *arguments, struct hybrid_clauses *clauses);
 
 /* Reads a count, and options that have so many arguments in all. */
-static bool read_counted(struct arguments *arguments, const char *keyword, option_reader read,
-                         struct hybrid_clauses *clauses)
+static bool read_counted(struct arguments *arguments, const char *keyword,
+                         option_reader read_option, struct hybrid_clauses *clauses)
 {
     const struct bytes *list;
     size_t count;
@@ -67,7 +67,7 @@ static bool read_counted(struct arguments *arguments, const char *keyword, optio
     inner.count = arguments->at;
     inner.at -= count;
     while (arguments_left(&inner) > 0)
-        if (!read(&inner, clauses)) return false;
+        if (!read_option(&inner, clauses)) return false;
     return true;
 }
 

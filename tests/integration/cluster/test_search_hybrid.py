@@ -72,7 +72,8 @@ def model(client, index, search, window=20, k=10, radius=1e9, constant=60, weigh
     query, _, keywords, tag = search
     rows = client.call("FT.SEARCH", index, query, "SCORER", "BM25STD", "WITHSCORES", "NOCONTENT",
                        "LIMIT", 0, 100, "DIALECT", 2)[1:]
-    texts = [(key.decode().split(":")[1], float(score)) for key, score in zip(rows[::2], rows[1::2])]
+    texts = [(key.decode().split(":")[1], float(score))
+             for key, score in zip(rows[::2], rows[1::2])]
     texts = [(name, score) for name, score in texts
              if not keywords or set(keywords) & set(DOCUMENTS[name].get("t", "").split())]
     distances = sorted(((document["v"][0] - POINT[0]) ** 2 + 1, name)
@@ -174,12 +175,13 @@ class OneServer(HybridCase):
             self.assertEqual([row["cs"] for row in rows], wanted)
 
     def test_a_transaction_and_a_script_see_their_own_writes(self):
-        request = ("FT.HYBRID", "i", *"SEARCH zebra VSIM @v $p FILTER @g:{z} LOAD 1 @t".split(), *NEAR)
+        request = ("FT.HYBRID", "i", *"SEARCH zebra VSIM @v $p FILTER @g:{z} LOAD 1 @t".split(),
+                   *NEAR)
         replies = self.client.pipeline([("MULTI",), ("HSET", "i:new", "t", "zebra"), request,
                                         ("EXEC",)])
         self.assertEqual(as_map(replies[-1][1])["results"], [[b"t", b"zebra"]])
-        self.assertEqual(self.client.call("EVAL_RO", "return redis.call(unpack(ARGV))[4]", 0, *request),
-                         [[b"t", b"zebra"]])
+        script = "return redis.call(unpack(ARGV))[4]"
+        self.assertEqual(self.client.call("EVAL_RO", script, 0, *request), [[b"t", b"zebra"]])
 
     def test_a_user_needs_the_right_to_all_keys_of_the_index(self):
         request = ("SEARCH", "fox", "VSIM", "@v", "$p", *NEAR)
@@ -222,7 +224,8 @@ class OneServer(HybridCase):
                 self.client.call("FT.HYBRID", "i", *request.split(), *NEAR)
         for query, where in ("x=>[KNN 1 @v $p]", "*"), ("x", "*=>[KNN 1 @v $p]"):
             with self.assertRaisesRegex(eirtest.ReplyError, "cannot have KNN"):
-                hybrid(self.client, "i", "SEARCH", query, "VSIM", "@v", "$p", "FILTER", where, *NEAR)
+                hybrid(self.client, "i", "SEARCH", query, "VSIM", "@v", "$p", "FILTER", where,
+                       *NEAR)
 
 
 class Shards(HybridCase):

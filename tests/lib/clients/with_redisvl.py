@@ -105,7 +105,8 @@ def fusion():
         expect(texts(ask(filter_expression=where, num_results=100)), ["coffee ice"])
     rows = ask(vector_search_method="KNN", num_results=2 * COPIES, combination_method="RRF",
                rrf_window=COPIES, yield_combined_score_as="both")
-    expect([round(1 / float(row["both"])) for row in rows], [61 + n // 2 for n in range(2 * COPIES)])
+    expect([round(1 / float(row["both"])) for row in rows],
+           [61 + n // 2 for n in range(2 * COPIES)])
     rows = ask(vector_search_method="RANGE", range_radius=0.3, combination_method="LINEAR",
                linear_alpha=0.25, num_results=100, yield_text_score_as="words",
                yield_vsim_score_as="near", yield_combined_score_as="both")
