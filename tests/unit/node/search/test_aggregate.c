@@ -117,7 +117,7 @@ TEST_LOOP(counts_by_tag_are_those_of_the_beginning, 0, 2)
 TEST(a_sortable_tag_with_capitals_is_counted_by_its_postings)
 {
     change_keys("h Acme", 0, KEY_COUNT);
-    ASK(OTHER, "FT.CREATE j SCHEMA h TAG SORTABLE", "+OK\r\n");
+    SAY(OTHER, "FT.CREATE j SCHEMA h TAG SORTABLE");
     shell_pass(&shell, 2000);
     SAY(ASKER, "FT.AGGREGATE j @h:{acme} GROUPBY 1 @h REDUCE COUNT 0 AS s");
     HEARS(ASKER, "");
