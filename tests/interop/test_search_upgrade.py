@@ -47,7 +47,8 @@ NARROWER = [
     keys("$typed", "PARAMS", 2, "typed", "red fox", "DIALECT", 2),
     ranked("@name|body:den"), keys("@id:[%d %d]" % (FIRST_ID + 3, FIRST_ID + 3)),
     ("FT.AGGREGATE", "texts", "@name:will @tenant:{a}", "GROUPBY", 0, "REDUCE", "COUNT", 0)]
-NEW = [("FT.CREATE", "new", "KEEPACCENTS", "SCHEMA", "t", "TEXT"), ("FT._ALIASLIST",)]
+NEW = [("FT.CREATE", "new", "KEEPACCENTS", "SCHEMA", "t", "TEXT"), ("FT._ALIASLIST",),
+       ("FT.HYBRID", "texts", "SEARCH", "fox", "VSIM", "@v", "$v", *VECTOR[:4])]
 
 
 def fill_texts(client):
@@ -117,7 +118,8 @@ class Upgrade(planner.PlannerCase):
             for request, got, wanted in zip(COMMON, answers(node, COMMON), answers(old, COMMON)):
                 self.assertEqual(got, wanted, (node.name, request))
             for request in NEW:
-                self.assertIsInstance(ask(node, *request), ReplyError, (node.name, request))
+                self.assertIsInstance(error := ask(node, *request), ReplyError, request)
+                self.assertRegex(str(error), REFUSAL + "|nknown (argument|command)")
             if is_new[node]:
                 self.assertEqual(ask(node, *OMS_FORM), ask(new, *OMS_FORM))
             for request in NARROWER if is_new[node] or has_new_shard else []:
