@@ -200,13 +200,8 @@ static struct query_node *parse_text_clause(struct query_parser *parser, struct 
     struct text_scope outer = parser->scope;
     parser->scope.fields = text_fields_select(outer.fields, fields, true);
     parser->scope.is_named = true;
-    /* The second reading of a query is only compared, so it keeps such a clause. */
-    bool is_compared = parser->rules == RULES_UNCHOSEN && parser->binding == BINDING_DIALECT_1;
-    bool is_left_out = text_fields_are_empty(parser->scope.fields) && !is_compared;
     struct query_node *node = parse_in_scope(parser);
     parser->scope = outer;
-    if (is_left_out && parser->negation_count > 0)
-        return parser_nothing(parser, offset, "no field within INFIELDS or the outer field");
     if (node != NULL) return node;
     parser->request->new_in_0_7 = "a filter without a word";
     return parser_nothing(parser, offset, "no word");

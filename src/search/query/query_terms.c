@@ -229,6 +229,15 @@ static struct query_node *pattern(struct query_parser *parser, const struct text
     return node;
 }
 
+static struct query_node *term_without_field(struct query_parser *parser,
+                                             const struct text_term *term)
+{
+    /* The second reading of a query is only compared with the first, so it must not fail. */
+    bool is_compared = parser->rules == RULES_UNCHOSEN && parser->binding == BINDING_DIALECT_1;
+    if (!term->scope.is_named || is_compared) return parser_node(parser, QUERY_NONE);
+    return parser_nothing(parser, term->offset, "no field within INFIELDS or the outer field");
+}
+
 static struct query_node *build(struct query_parser *parser, struct text_term term)
 {
     struct built_term *last = &parser->last_term;
@@ -237,7 +246,7 @@ static struct query_node *build(struct query_parser *parser, struct text_term te
                                  .earlier_term = parser->request->last_term,
                                  .earlier_node_count = parser->node_count };
     if (text_fields_are_empty(term.scope.fields))
-        last->node = parser_node(parser, QUERY_NONE);
+        last->node = term_without_field(parser, &term);
     else if (term.text.size == 0)
         last->node = empty_term(parser, &term);
     else
