@@ -184,8 +184,15 @@ static struct query_node *adjacent_words(struct term_cutter *words)
 
 static struct query_node *all_words(struct query_parser *parser, const struct text_term *term)
 {
+    struct bytes text = term->text;
+    /* In a query, `a\_b` is the one word `a_b`. In a parameter it may be part of a path. */
+    if (term->form != TERM_PARAMETER && bytes_index_of(text, '\\') >= 0) {
+        buffer_clear(&parser->unescaped);
+        lexer_unescape(text, &parser->unescaped);
+        text = buffer_bytes(&parser->unescaped);
+    }
     struct term_cutter words = { .parser = parser, .term = term };
-    word_cutter_init(&words.cutter, parser->definition->language, term->text);
+    word_cutter_init(&words.cutter, parser->definition->language, text);
     struct node_list list = { 0 };
     advance(&words);
     while (words.has_next && !parser->has_failed) node_list_add(&list, adjacent_words(&words));

@@ -99,6 +99,12 @@ class Words(eirtest.TestCase):
             self.assertEqual((find(self.client, query), typed(self.client, query)),
                              ([text], [text]))
 
+    def test_a_backslash_is_an_escape_only_in_the_query_itself(self):
+        self.fill("SCHEMA t TEXT", ["dir_x", r"dir\_x"])
+        for query, wanted in (r"dir\_x", "dir_x"), (r'"dir\_x"', "dir_x"), (r"dir\\_x", r"dir\_x"):
+            self.assertEqual(find(self.client, query), [wanted])
+        self.assertEqual(typed(self.client, r"dir\_x"), [r"dir\_x"])
+
     def test_a_script_without_spaces_is_found_by_any_part(self):
         texts = ["この画像を保存する", "这是一个图像处理程序", "像画", "图像，处理", "USB接口"]
         self.fill("SCHEMA t TEXT", texts)
