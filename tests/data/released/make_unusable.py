@@ -1,5 +1,5 @@
-"""Writes samples of metadata with a shared value that no node can use: make_unusable.py SERVER NAME,
-with tests/lib on PYTHONPATH. SERVER is release 0.4, which stores such a value and then aborts.
+"""Writes samples of metadata with a shared value that no node can use: make_unusable.py SERVER
+NAME, with tests/lib on PYTHONPATH. SERVER is release 0.4, which stores such a value and aborts.
 
 NAME/node-N are the folders of one shard of three nodes, with `cluster-node-timeout 0`.
 test_released_data.py says what every later release must find. Samples of a released version never
