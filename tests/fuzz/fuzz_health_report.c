@@ -1,5 +1,7 @@
 /* Fuzzes the decoder of a node's health report. An accepted report must encode to the same bytes
- * again, and it must be possible to compute and print the cluster's health from it. */
+ * again, and it must be possible to compute and print the cluster's health from it. The digest of
+ * an analyzer arrives in the same way. */
+#include "cluster/codec/analyzer_report.h"
 #include "cluster/codec/cursor.h"
 #include "cluster/health.h"
 
@@ -34,9 +36,20 @@ static void check(struct bytes message)
     judge(&report);
 }
 
+static void check_digest(struct bytes message)
+{
+    uint32_t digest;
+    if (analyzer_report_read(message, &digest)) return;
+    struct buffer again = { 0 };
+    analyzer_report_write(digest, &again);
+    ensure(bytes_equal(buffer_bytes(&again), message));
+    buffer_fini(&again);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     check(bytes_of(data, size));
+    check_digest(bytes_of(data, size));
     /* Also try the input as the body behind a valid header, because few mutations would pass the
      * check of the header's length field. */
     struct buffer message = { 0 };
@@ -45,6 +58,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     put_number(&message, 0x00010000c5740000, 8);
     buffer_append(&message, bytes_of(data, size));
     check(buffer_bytes(&message));
+    message.data[13] = 0x77; /* the low byte of the type */
+    check_digest(buffer_bytes(&message));
     buffer_fini(&message);
     return 0;
 }

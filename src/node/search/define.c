@@ -46,11 +46,11 @@ static bool is_defined_so(const struct call *call)
 static bool is_common_language(const char *name)
 {
     static const char *const names[] = {
-        "arabic",   "armenian",   "basque",   "catalan",    "danish",  "dutch",
-        "english",  "finnish",    "french",   "german",     "greek",   "hindi",
-        "hungarian", "indonesian", "irish",   "italian",    "lithuanian", "nepali",
-        "norwegian", "porter",    "portuguese", "romanian", "russian", "serbian",
-        "spanish",  "swedish",    "tamil",    "turkish",    "yiddish", NULL
+        "arabic",    "armenian",   "basque",     "catalan",  "danish",     "dutch",
+        "english",   "finnish",    "french",     "german",   "greek",      "hindi",
+        "hungarian", "indonesian", "irish",      "italian",  "lithuanian", "nepali",
+        "norwegian", "porter",     "portuguese", "romanian", "russian",    "serbian",
+        "spanish",   "swedish",    "tamil",      "turkish",  "yiddish",    NULL
     };
     return arguments_find_keyword(bytes_text(name), names) >= 0;
 }
@@ -133,8 +133,7 @@ static enum change_outcome give_alias(struct call *call, struct index_change *ch
 {
     struct bytes alias = call->argv[1];
     struct catalog_entry *entry = index_find_named(call, change->name);
-    if (entry == NULL)
-        return fail(change, false, INDEX_UNKNOWN " (or name is an alias itself)");
+    if (entry == NULL) return fail(change, false, INDEX_UNKNOWN " (or name is an alias itself)");
     if (!may_change(call, entry)) return CHANGE_ANSWERED;
     const struct catalog_entry *holder = index_find(call, alias);
     const char *why = why_no_alias(entry, holder, alias);
