@@ -277,7 +277,7 @@ static size_t remove_rerank(struct bytes *argv, size_t argc, char (*counts)[NUMB
 static bool run_without_rerank(bool (*run)(const struct replay *replay), struct replay replay)
 {
     struct bytes *argv = memory_alloc(replay.argc * sizeof(*argv));
-    char(*counts)[NUMBER_TEXT_MAX] = memory_alloc(replay.argc * sizeof(*counts));
+    char (*counts)[NUMBER_TEXT_MAX] = memory_alloc(replay.argc * sizeof(*counts));
     memcpy(argv, replay.argv, replay.argc * sizeof(*argv));
     replay.argc = remove_rerank(argv, replay.argc, counts);
     replay.argv = argv;
