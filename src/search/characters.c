@@ -151,7 +151,8 @@ static size_t sequence_size(struct bytes text, size_t size)
     return size;
 }
 
-static void decompose(struct bytes text, utf8proc_option_t options, struct sequence *sequence)
+static void decompose(struct bytes text, utf8proc_option_t options,
+                      struct combining_sequence *sequence)
 {
     utf8proc_ssize_t count =
         utf8proc_decompose((const uint8_t *)text.data, (utf8proc_ssize_t)text.size,
@@ -160,7 +161,7 @@ static void decompose(struct bytes text, utf8proc_option_t options, struct seque
     sequence->count = count < 0 || (size_t)count > COUNT_OF(sequence->points) ? 0 : (size_t)count;
 }
 
-static void compose(struct sequence *sequence)
+static void compose(struct combining_sequence *sequence)
 {
     if (sequence->count < 2) return;
     /* The lower case of the Turkish capital I with a dot is an i with a second dot. */
@@ -185,7 +186,8 @@ static bool is_kept_sign(int32_t point)
     return is_punctuation(property) && property->category != UTF8PROC_CATEGORY_PC;
 }
 
-size_t characters_take_sequence(struct bytes text, bool is_turkish, struct sequence *sequence)
+size_t characters_take_sequence(struct bytes text, bool is_turkish,
+                                struct combining_sequence *sequence)
 {
     ensure(text.size > 0);
     int32_t first;
@@ -196,7 +198,7 @@ size_t characters_take_sequence(struct bytes text, bool is_turkish, struct seque
 
     size = sequence_size(text, size);
     if (size == 1) {
-        sequence->points[0] = ascii_lower((char)first);
+        sequence->points[0] = (uint8_t)ascii_lower((char)first);
     } else {
         decompose(bytes_of(text.data, size),
                   UTF8PROC_DECOMPOSE | UTF8PROC_COMPAT | UTF8PROC_CASEFOLD | UTF8PROC_IGNORE,
@@ -207,7 +209,7 @@ size_t characters_take_sequence(struct bytes text, bool is_turkish, struct seque
     return size;
 }
 
-static void append_sequence(const struct sequence *sequence, struct buffer *into)
+static void append_sequence(const struct combining_sequence *sequence, struct buffer *into)
 {
     for (size_t i = 0; i < sequence->count; i++) characters_append_point(sequence->points[i], into);
 }
@@ -228,7 +230,7 @@ static size_t append_ascii_lower(struct bytes text, struct buffer *into)
 
 void characters_append_folded(struct bytes text, bool is_turkish, struct buffer *into)
 {
-    struct sequence sequence;
+    struct combining_sequence sequence;
     while (text.size > 0) {
         if (!is_turkish) text = bytes_from(text, append_ascii_lower(text, into));
         if (text.size == 0) break;
@@ -303,7 +305,7 @@ void characters_append_sort_key(struct bytes text, struct buffer *into)
 
 void characters_append_tag(struct bytes text, struct buffer *into)
 {
-    struct sequence sequence;
+    struct combining_sequence sequence;
     while ((text = bytes_from(text, append_ascii_lower(text, into))).size > 0) {
         int32_t first;
         size_t size = read_point(text, &first);

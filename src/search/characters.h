@@ -23,7 +23,7 @@ enum character_class {
 
 /* The code points of one combining sequence. A character decomposes into at most 18, and a mark
  * into 3. */
-struct sequence {
+struct combining_sequence {
     size_t count;
     int32_t points[18 + 3 * SEQUENCE_CHARACTERS_MAX];
 };
@@ -31,7 +31,8 @@ struct sequence {
 /* Takes the first sequence of a text that is not empty, and returns its size there. Its case and
  * compatibility forms are folded, it is composed, and invisible characters are gone, so it may have
  * no points. If `is_turkish`, the lower case of I has no dot. */
-size_t characters_take_sequence(struct bytes text, bool is_turkish, struct sequence *sequence);
+size_t characters_take_sequence(struct bytes text, bool is_turkish,
+                                struct combining_sequence *sequence);
 /* Both take a point of a sequence. */
 enum character_class characters_class_of(int32_t point);
 void characters_append_point(int32_t point, struct buffer *into);

@@ -83,7 +83,7 @@ struct word_cutter {
     size_t run_start;
     char room[64];                   /* for a word of ASCII that has capitals */
     size_t sequence_start, point_at; /* the sequence ends at `at` */
-    struct sequence sequence;
+    struct combining_sequence sequence;
 };
 
 /* The text is borrowed, and may be any bytes. */

@@ -1,5 +1,5 @@
 /* The formulas of the scorers. BM25STD has the constants of Redis 8, and the others give the
- * numbers of RediSearch 2.10, so that a threshold that an application has chosen keeps its meaning. */
+ * numbers of RediSearch 2.10, so that a threshold that was chosen there keeps its meaning. */
 #ifndef EIR_SEARCH_INDEX_SCORE_FORMULA_H
 #define EIR_SEARCH_INDEX_SCORE_FORMULA_H
 
@@ -8,8 +8,8 @@
 #include <math.h>
 
 /* BM25's constants: how soon a frequency saturates, and how much a document's length matters. */
-#define BM25_K1 1.2
-#define BM25_B  0.5
+#define BM25_K1   1.2
+#define BM25_B    0.5
 #define BM25STD_B 0.75
 /* The part of a word's idf that lies between the word and its completions (score_whole_word). */
 #define WHOLE_WORD_LEAD 0.5
