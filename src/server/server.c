@@ -285,6 +285,7 @@ static bool server_create_node(struct server *server, struct config *config)
         .shell = server,
         .rows = admin_rows,
         .system = server->system,
+        .has_own_libraries = true,
         .loop = loop_backend_name(server->loop),
         .manager = manager_name(server->manager),
         .config = config,

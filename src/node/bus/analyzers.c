@@ -86,7 +86,8 @@ void analyzers_add_facts(const struct node *node, struct health_facts *facts)
 
 void analyzers_write_greeting(const struct node *node, struct buffer *into)
 {
-    if (!node->config->cluster_voter_only) analyzer_report_write(own_digest(node), into);
+    if (node->options.has_own_libraries && !node->config->cluster_voter_only)
+        analyzer_report_write(own_digest(node), into);
 }
 
 void analyzers_receive(struct node *node, const struct link *link, struct bytes message)

@@ -231,6 +231,8 @@ struct node_options {
     const char *manager; /* the service manager, such as systemd; only for display */
     uint64_t boot_id;    /* identifies the current boot of the machine; 0: unknown */
     long process_id;     /* the pid; only for display, as in INFO */
+    /* False if all nodes run in one process: they cannot differ in how they cut and stem words. */
+    bool has_own_libraries;
     const struct certificates *certificates; /* TLS certificates, for INFO; borrowed; NULL: none */
     const char *executable;
     const char *config_path; /* the configuration file's absolute path, or empty */
