@@ -105,7 +105,8 @@ static void check_cutting(struct language_options options, struct bytes text)
     struct search_language *language = words_language_create(&options);
     struct buffer words = { 0 }, other = { 0 };
     list_words(language, text, &words);
-    check_decomposed(language, text, buffer_bytes(&words));
+    /* The Greek question mark always separates, but decomposes into ASCII's semicolon. */
+    if (options.punctuation.size == 0) check_decomposed(language, text, buffer_bytes(&words));
 
     /* A soft hyphen vanishes, but keeps an ASCII word from the short way through the cutter. */
     for (size_t i = 0; i < text.size; i++) {
