@@ -132,7 +132,7 @@ const struct command node_search_rows[] = {
     { .name = "ft._aliaslist", .run = ft_list, .arity = -1, .flags = CMD_READ, OF_SEARCH,
       .args = "[LOCAL]", .complexity = "O(N) for N indexes and aliases.",
       .is_ours = true,
-      .summary = "Returns each alias and its index, for the search indexes that the user may read." },
+      .summary = "Returns each alias with its index, of the indexes that the user may read." },
     { .name = "ft._indexes", .run = ft_indexes_part, .arity = -2, .flags = CMD_READ | INTERNAL,
       OF_SEARCH, .args = "scope [argument...]", .complexity = "O(N) for N indexes.",
       .doc_flags = DOC_SYSTEM, .is_ours = true,
