@@ -106,6 +106,15 @@ class Samples(eirtest.TestCase):
             search_indexes.check(self, server.start())
             search_indexes.check(self, server, 2)
 
+    def test_an_index_that_keeps_accents_still_does(self):
+        for name, appendonly in ("snapshot", "no"), ("aof", "yes"):
+            server = self.new_server(appendonly=appendonly)
+            self.copy_into(server, os.path.join(SAMPLES, "accents", name))
+            server.start()
+            for word in "cote", "côte":
+                self.assertEqual(server.call("FT.SEARCH", "i", word, "NOCONTENT"),
+                                 [1, word.encode()])
+
     def test_the_cache_file_of_graphs_is_taken(self):
         server = self.new_server()
         self.copy_into(server, os.path.join(SAMPLES, "search", "graphs"))
