@@ -14,6 +14,9 @@
 #define DOTLESS_I        0x131
 #define CAPITAL_DOTTED_I 0x130
 #define DOT_ABOVE        0x307
+#define TURNED_COMMA     0x2bb
+#define APOSTROPHE       0x2bc
+#define TATWEEL          0x640
 #define FINAL_SIGMA      0x3c2
 #define SIGMA            0x3c3
 #define ZERO_WIDTH_SPACE 0x200b
@@ -101,6 +104,9 @@ enum character_class characters_class_of(int32_t point)
     if (point >= POINT_OF_BYTE) return CHARACTER_LETTER;
     if (point == ZERO_WIDTH_SPACE) return CHARACTER_BREAK;
     if (is_between(point, 0x1f3fb, 0x1f3ff)) return CHARACTER_IGNORED; /* an emoji's skin tone */
+    if (point == TATWEEL) return CHARACTER_IGNORED; /* it only stretches an Arabic word */
+    /* Unicode counts these as letters, but people type them as ASCII's apostrophe. */
+    if (point == APOSTROPHE || point == TURNED_COMMA) return CHARACTER_PUNCTUATION;
     const utf8proc_property_t *property = utf8proc_get_property(point);
     if (is_emoji(point, property)) return CHARACTER_EMOJI;
     if (is_punctuation(property)) return CHARACTER_PUNCTUATION;
@@ -116,6 +122,11 @@ enum character_class characters_class_of(int32_t point)
     case UTF8PROC_CATEGORY_MC: return is_unspaced(point) ? CHARACTER_UNSPACED : CHARACTER_MARK;
     default: return is_unspaced(point) ? CHARACTER_UNSPACED : CHARACTER_LETTER;
     }
+}
+
+bool characters_is_half_of_flag(int32_t point)
+{
+    return is_between(point, 0x1f1e6, 0x1f1ff);
 }
 
 bool characters_begin_unspaced(struct bytes text)

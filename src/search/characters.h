@@ -33,8 +33,9 @@ struct combining_sequence {
  * no points. If `is_turkish`, the lower case of I has no dot. */
 size_t characters_take_sequence(struct bytes text, bool is_turkish,
                                 struct combining_sequence *sequence);
-/* Both take a point of a sequence. */
+/* These take a point of a sequence. */
 enum character_class characters_class_of(int32_t point);
+bool characters_is_half_of_flag(int32_t point); /* a regional indicator */
 void characters_append_point(int32_t point, struct buffer *into);
 
 /* Whether a text begins with a CHARACTER_UNSPACED or a CHARACTER_EMOJI. */

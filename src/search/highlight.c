@@ -1,8 +1,9 @@
 /* Finding the query's words in a text, choosing fragments, and writing them.
  *
- * A word is marked if any term that the query seeks in its field stands for it, wherever the word
- * stands: phrases and SLOP are not checked again. Exact words and stems are looked up in a sorted
- * list, so that a long query costs little more for each word than a short one. */
+ * A word is marked if any term that the query seeks in its field stands for it. A phrase must be
+ * complete, but SLOP is not checked again. Exact words, stems and the first words of phrases are
+ * looked up in a sorted list, so that a long query costs little more for each word than a short
+ * one. */
 #include "search/highlight.h"
 
 #include "base/ensure.h"
@@ -16,11 +17,19 @@
 /* A fragment is better if it has more of the query's terms, up to so many. */
 #define TERMS_COUNTED_MAX 16
 
+enum sought_kind { SOUGHT_WORD, SOUGHT_STEM, SOUGHT_PHRASE };
+
 /* A text under which a term of the query finds words. */
 struct sought_text {
     struct bytes text;
     const struct query_node *node;
-    bool is_stem;
+    enum sought_kind kind;
+};
+
+/* A phrase whose first words are the latest of the text. */
+struct open_phrase {
+    const struct query_node *node, *next_word;
+    size_t first; /* among the words of the text */
 };
 
 /* A word of the text; a stop word too. */
@@ -44,6 +53,7 @@ struct highlighter {
     struct buffer sought;    /* struct sought_text, sorted */
     struct buffer inexact;   /* struct sought_text of affixes, patterns and fuzzy terms */
     struct buffer words;     /* struct text_word of one text */
+    struct buffer phrases;   /* struct open_phrase */
     struct buffer fragments; /* struct text_fragment of one text */
     struct buffer word;
     int64_t work;
@@ -60,10 +70,16 @@ static void collect_terms(struct highlighter *highlighter, const struct query_no
                           bool is_negated)
 {
     is_negated ^= node->kind == QUERY_NOT;
+    if (node->kind == QUERY_PHRASE) {
+        struct sought_text phrase = { node->first_child->text, node, SOUGHT_PHRASE };
+        if (!is_negated) APPEND(highlighter->sought, phrase);
+        return;
+    }
     for (const struct query_node *child = node->first_child; child != NULL; child = child->next)
         collect_terms(highlighter, child, is_negated);
     if (node->kind != QUERY_WORD || is_negated) return;
-    struct sought_text word = { node->text, node, false }, stem = { node->stem, node, true };
+    struct sought_text word = { node->text, node, SOUGHT_WORD };
+    struct sought_text stem = { node->stem, node, SOUGHT_STEM };
     if (node->match == MATCH_EXACT)
         APPEND(highlighter->sought, word);
     else
@@ -116,6 +132,7 @@ void highlighter_destroy(struct highlighter *highlighter)
     buffer_fini(&highlighter->sought);
     buffer_fini(&highlighter->inexact);
     buffer_fini(&highlighter->words);
+    buffer_fini(&highlighter->phrases);
     buffer_fini(&highlighter->fragments);
     buffer_fini(&highlighter->word);
     memory_free(highlighter);
@@ -149,26 +166,43 @@ static bool is_sought_in(const struct query_node *node, const struct search_fiel
     return node->text_fields.bits[field->text_index / 64] >> field->text_index % 64 & 1;
 }
 
-/* Finds a term by its stem, or by its word. */
-static const struct query_node *find_exact(struct highlighter *highlighter,
-                                           const struct search_field *field, struct bytes text,
-                                           bool is_stem)
+/* Returns the place of the first sought text that is not below this one. */
+static size_t find_sought(struct highlighter *highlighter, struct bytes text)
 {
     const struct sought_text *sought = ITEMS(highlighter->sought, sought_text);
-    size_t count = ITEM_COUNT(highlighter->sought, sought_text), low = 0;
-    for (size_t high = count; low < high; highlighter->work--) {
+    size_t low = 0;
+    for (size_t high = ITEM_COUNT(highlighter->sought, sought_text); low < high;
+         highlighter->work--) {
         size_t middle = (low + high) / 2;
         if (bytes_compare(sought[middle].text, text) < 0)
             low = middle + 1;
         else
             high = middle;
     }
-    for (; low < count && bytes_equal(sought[low].text, text); low++) {
-        if (is_sought_in(sought[low].node, field) && sought[low].is_stem == is_stem)
-            return sought[low].node;
+    return low;
+}
+
+/* Returns the next term from `*at` on that has this text and kind, or NULL. */
+static const struct query_node *next_sought(struct highlighter *highlighter,
+                                            const struct search_field *field, struct bytes text,
+                                            enum sought_kind kind, size_t *at)
+{
+    const struct sought_text *sought = ITEMS(highlighter->sought, sought_text);
+    size_t count = ITEM_COUNT(highlighter->sought, sought_text);
+    while (*at < count && bytes_equal(sought[*at].text, text)) {
+        const struct sought_text *one = &sought[(*at)++];
+        if (is_sought_in(one->node, field) && one->kind == kind) return one->node;
         highlighter->work -= 1 + (int64_t)text.size / 64;
     }
     return NULL;
+}
+
+static const struct query_node *find_exact(struct highlighter *highlighter,
+                                           const struct search_field *field, struct bytes text,
+                                           enum sought_kind kind)
+{
+    size_t at = find_sought(highlighter, text);
+    return next_sought(highlighter, field, text, kind, &at);
 }
 
 /* A word is its own stem too. */
@@ -178,19 +212,20 @@ static const struct query_node *find_by_stem(struct highlighter *highlighter,
 {
     if (word->kind != WORD_SPACED || word->is_stop_word || (field->flags & FIELD_NOSTEM))
         return NULL;
-    const struct query_node *term = find_exact(highlighter, field, word->text, true);
+    const struct query_node *term = find_exact(highlighter, field, word->text, SOUGHT_STEM);
     if (term != NULL) return term;
-    term = find_exact(highlighter, field, words_accented_stem(highlighter->stemmer, word), true);
+    term = find_exact(highlighter, field, words_accented_stem(highlighter->stemmer, word),
+                      SOUGHT_STEM);
     if (term != NULL || !word_has_lost_accents(word)) return term;
     return find_exact(highlighter, field, words_indexed_stem(highlighter->stemmer, word->text),
-                      true);
+                      SOUGHT_STEM);
 }
 
 static const struct query_node *find_term(struct highlighter *highlighter,
                                           const struct search_field *field, struct bytes word)
 {
     const struct search_language *language = highlighter->definition->language;
-    const struct query_node *term = find_exact(highlighter, field, word, false);
+    const struct query_node *term = find_exact(highlighter, field, word, SOUGHT_WORD);
     const struct sought_text *inexact = ITEMS(highlighter->inexact, sought_text);
     size_t count = ITEM_COUNT(highlighter->inexact, sought_text);
     for (size_t i = 0; term == NULL && i < count && --highlighter->work > 0; i++) {
@@ -226,14 +261,56 @@ static void add_word(struct highlighter *highlighter, const struct search_field 
     APPEND(highlighter->words, added);
 }
 
+static void open_phrases(struct highlighter *highlighter, const struct search_field *field,
+                         struct bytes text, size_t first)
+{
+    size_t at = find_sought(highlighter, text);
+    for (const struct query_node *node;
+         (node = next_sought(highlighter, field, text, SOUGHT_PHRASE, &at)) != NULL;) {
+        struct open_phrase phrase = { node, node->first_child, first };
+        APPEND(highlighter->phrases, phrase);
+    }
+}
+
+/* Takes the word that was just added, and marks each phrase that it completes. */
+static void follow_phrases(struct highlighter *highlighter, const struct search_field *field,
+                           const struct word *word)
+{
+    struct text_word *words = ITEMS(highlighter->words, text_word);
+    size_t last = ITEM_COUNT(highlighter->words, text_word) - 1, first = last, kept_count = 0;
+    while (first > 0 && words[first].start > word->start) first--;
+    bool is_bigram = word->kind == WORD_BIGRAM;
+    open_phrases(highlighter, field, word->text, first);
+    if (is_bigram) open_phrases(highlighter, field, word->character, last);
+
+    struct open_phrase *phrases = ITEMS(highlighter->phrases, open_phrase);
+    for (size_t i = 0; i < ITEM_COUNT(highlighter->phrases, open_phrase); i++) {
+        struct open_phrase phrase = phrases[i];
+        struct bytes wanted = phrase.next_word->text;
+        highlighter->work -= 1 + (int64_t)wanted.size / 64;
+        if (!bytes_equal(wanted, word->text) &&
+            !(is_bigram && bytes_equal(wanted, word->character)))
+            continue;
+        phrase.next_word = phrase.next_word->next;
+        if (phrase.next_word != NULL) {
+            phrases[kept_count++] = phrase;
+            continue;
+        }
+        for (size_t at = phrase.first; at <= last; at++, highlighter->work--)
+            if (words[at].term == NULL) words[at].term = phrase.node;
+    }
+    highlighter->phrases.size = kept_count * sizeof(*phrases);
+}
+
 static void cut_words(struct highlighter *highlighter, const struct search_field *field,
                       struct bytes text)
 {
-    highlighter->words.size = 0;
+    highlighter->words.size = highlighter->phrases.size = 0;
     struct word_cutter cutter;
     word_cutter_init(&cutter, highlighter->definition->language, text);
     for (struct word word; highlighter->work > 0 && word_cutter_next(&cutter, &word);) {
         add_word(highlighter, field, &word);
+        follow_phrases(highlighter, field, &word);
         highlighter->work -= WORD_WORK;
     }
     word_cutter_fini(&cutter);

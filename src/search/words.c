@@ -384,6 +384,11 @@ static void take_character(struct word_cutter *cutter, bool is_unspaced, struct 
     }
     size_t first_size = cutter->accented.size;
     characters_append_point(point, &cutter->accented);
+    if (characters_is_half_of_flag(point) && peek(cutter) == CHARACTER_EMOJI &&
+        characters_is_half_of_flag(cutter->sequence.points[cutter->point_at])) {
+        characters_append_point(take_point(cutter), &cutter->accented);
+        word->end = cutter->at;
+    }
     word->text = word->accented = buffer_bytes(&cutter->accented);
     word->character = bytes_from(word->text, first_size);
     cutter->run_point = is_unspaced ? point : 0;
@@ -435,6 +440,13 @@ void words_append_folded(const struct search_language *language, struct bytes te
 
 /* ---- Tags ---- */
 
+struct bytes words_trim_tag(struct bytes tag)
+{
+    while (tag.size > 0 && is_space(tag.data[0])) tag = bytes_from(tag, 1);
+    while (tag.size > 0 && is_space(tag.data[tag.size - 1])) tag.size--;
+    return tag;
+}
+
 bool words_next_tag(char separator, bool keeps_case, struct bytes *rest, struct buffer *tag)
 {
     struct bytes part = *rest;
@@ -443,8 +455,7 @@ bool words_next_tag(char separator, bool keeps_case, struct bytes *rest, struct 
         *rest = (struct bytes){ 0 };
     } else {
         if (!bytes_next_part(rest, separator, &part)) return false;
-        while (part.size > 0 && is_space(part.data[0])) part = bytes_from(part, 1);
-        while (part.size > 0 && is_space(part.data[part.size - 1])) part.size--;
+        part = words_trim_tag(part);
     }
     tag->size = 0;
     if (keeps_case)

@@ -113,6 +113,7 @@ struct bytes words_accented_stem(struct search_language *language, const struct 
 
 /* ---- Tags ---- */
 
+struct bytes words_trim_tag(struct bytes tag);
 /* Takes the next tag of a TAG value from `*rest`, trimmed, and as characters_append_tag leaves it
  * unless it keeps its case. It may be empty. With the separator 0, the whole value is the one tag,
  * and is not trimmed. False at the end. */

@@ -45,7 +45,11 @@ static enum iterator_answer ask_phrase(struct iterator_context *context,
         uint64_t wanted = phrase->group.bound + at;
         struct posting found = seek(context, phrase->group.children[at], id, wanted << field_bits);
         uint64_t position = found.place >> field_bits;
-        position += !iterator_is_in_fields(context, &phrase->node->text_fields, found.place);
+        uint64_t field = index_field_of(context->index, found.place);
+        if (at == 0) phrase->group.field = field;
+        /* Positions run on into the next field, but a phrase does not. */
+        position += !iterator_is_in_fields(context, &phrase->node->text_fields, found.place) ||
+                    (position == wanted && field != phrase->group.field);
         bool fits = found.id == id && position == wanted;
         if (found.id != id || (fits && at + 1 == phrase->group.count)) {
             phrase->next = fits ? id + 1 : found.id;

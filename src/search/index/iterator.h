@@ -50,7 +50,9 @@ struct search_iterator {
                 struct search_iterator *proximity; /* of an AND that is being planned, or NULL */
                 struct proximity_window *window;   /* of an ITERATOR_PROXIMITY */
                 struct stop_word_count *stops;     /* of one of its operands, or NULL */
-                bool lacks_word;                   /* of a phrase */
+                bool lacks_word;                   /* of a phrase that is being planned */
+                uint64_t field;                    /* of a planned phrase's first word */
+                bool has_stem;                     /* of a word: its stem's terms are added */
             };
         } group;
         struct {

@@ -120,6 +120,22 @@ static const struct text_fields *stemmed_fields(struct search_plan *plan,
     return fields;
 }
 
+static bool is_expansion(const struct search_plan *plan, const struct query_node *node,
+                         struct bytes text)
+{
+    if (node->kind != QUERY_WORD) return term_matches(node, text, plan->context.work);
+    return !index_is_marked(text) && term_matches_word(plan->context.index->definition->language,
+                                                       node, text, plan->context.work);
+}
+
+/* Whether the node finds this word without its stem. */
+static bool is_own_word(const struct search_plan *plan, const struct query_node *node,
+                        struct bytes text)
+{
+    return node->match == MATCH_EXACT ? bytes_equal(text, node->text)
+                                      : is_expansion(plan, node, text);
+}
+
 /* The words of a stem are found by its hash alone, which is keyed and has 64 bits. */
 static enum plan_state add_words_of_stem(struct search_plan *plan, struct search_iterator *group)
 {
@@ -135,9 +151,10 @@ static enum plan_state add_words_of_stem(struct search_plan *plan, struct search
         *plan->context.work -= 20;
         if (run.count == 0 || run.pairs[0].key != last.key) return PLAN_DONE;
         term = group->group.last_term = run.pairs[0].pointer;
-        if (bytes_equal(term_text(term), node->text)) continue;
-        if (++plan->expansion_count > SEARCH_EXPANSIONS_MAX) return PLAN_TOO_MANY_EXPANSIONS;
-        add_term(plan, group, term, fields);
+        if (!is_own_word(plan, node, term_text(term))) {
+            if (++plan->expansion_count > SEARCH_EXPANSIONS_MAX) return PLAN_TOO_MANY_EXPANSIONS;
+            add_term(plan, group, term, fields);
+        }
         if (*plan->context.work <= 0) return PLAN_MORE;
     }
 }
@@ -152,17 +169,9 @@ static void add_stem(struct search_plan *plan, struct search_iterator *group)
     memcpy(text + 1, node->stem.data, node->stem.size);
     const struct search_term *term = find_term(plan, words, bytes_of(text, 1 + node->stem.size));
     if (term != NULL) add_term(plan, group, term, stemmed_fields(plan, node));
-    if (bytes_equal(node->stem, node->text) || is_stop_word(plan, node->stem)) return;
+    if (is_own_word(plan, node, node->stem) || is_stop_word(plan, node->stem)) return;
     term = find_term(plan, words, node->stem);
     if (term != NULL) add_term(plan, group, term, stemmed_fields(plan, node));
-}
-
-static bool is_expansion(const struct search_plan *plan, const struct query_node *node,
-                         struct bytes text)
-{
-    if (node->kind != QUERY_WORD) return term_matches(node, text, plan->context.work);
-    return !index_is_marked(text) && term_matches_word(plan->context.index->definition->language,
-                                                       node, text, plan->context.work);
 }
 
 /* The terms with a prefix follow each other. Without a prefix, all terms are read. */
@@ -196,12 +205,14 @@ static enum plan_state add_expansions(struct search_plan *plan, struct search_it
 static enum plan_state add_terms(struct search_plan *plan, struct search_iterator *group)
 {
     const struct query_node *node = group->node;
-    if (node->match != MATCH_EXACT) return add_expansions(plan, group);
-    if (node->kind == QUERY_WORD && node->stem.size > 0) {
+    if (node->kind == QUERY_WORD && node->stem.size > 0 && !group->group.has_stem) {
         enum plan_state state = add_words_of_stem(plan, group);
         if (state != PLAN_DONE) return state;
         add_stem(plan, group);
+        group->group.has_stem = true;
+        group->group.last_term = NULL;
     }
+    if (node->match != MATCH_EXACT) return add_expansions(plan, group);
     char room[MISSING_TERM_SIZE];
     add_exact(plan, group,
               node->kind == QUERY_MISSING ? index_missing_term(node->field, room) : node->text);

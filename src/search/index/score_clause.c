@@ -103,7 +103,8 @@ static enum plan_state add_terms(struct search_plan *plan, struct score_clause *
     bool are_several = word->terms->kind == ITERATOR_OR;
     struct search_iterator **terms = are_several ? word->terms->group.children : &word->terms;
     size_t count = are_several ? word->terms->group.count : 1;
-    if (word->stem == NULL && word->node->kind == QUERY_WORD && word->node->stem.size > 0) {
+    /* Beside an affix or a fuzzy term, the words of the stem count as further expansions. */
+    if (word->stem == NULL && word->node->match == MATCH_EXACT && word->node->stem.size > 0) {
         struct arena *arena = &plan->context.arena;
         word->stem = arena_alloc(arena, sizeof(*word->stem));
         *word->stem = (struct score_stem){

@@ -166,10 +166,20 @@ bool lexer_accept(struct lexer *lexer, const char *literal)
     return true;
 }
 
+static size_t word_end(const struct lexer *lexer, size_t ahead)
+{
+    size_t end = number_end(lexer, ahead);
+    return end > 0 ? end : run_end(lexer, lexer->language, ahead);
+}
+
 struct bytes lexer_word(struct lexer *lexer)
 {
-    size_t size = number_end(lexer, 0);
-    return take(lexer, size > 0 ? size : run_end(lexer, lexer->language, 0));
+    size_t size = word_end(lexer, 0);
+    /* Nobody who writes `Coca-Cola` wants what lacks the second half. */
+    while (size > 0 && lexer->language != NULL && lexer_peek(lexer, size) == '-' &&
+           continues_word(lexer, size + 1))
+        size = word_end(lexer, size + 1);
+    return take(lexer, size);
 }
 
 struct bytes lexer_name(struct lexer *lexer)

@@ -41,6 +41,7 @@ enum term_form { TERM_BARE, TERM_QUOTED, TERM_PARAMETER };
 struct text_term {
     enum term_form form;
     struct bytes text; /* borrowed */
+    bool is_value;     /* of a parameter, which may stand in quotes too */
     enum term_match match;
     uint8_t edit_count;
     bool takes_any_word;

@@ -200,7 +200,10 @@ static struct query_node *parse_text_clause(struct query_parser *parser, struct 
     struct text_scope outer = parser->scope;
     parser->scope.fields = text_fields_select(outer.fields, fields, true);
     parser->scope.is_named = true;
+    bool has_single_quotes = parser->lexer.has_single_quotes;
+    parser->lexer.has_single_quotes = parser->rules == RULES_DIALECT_2;
     struct query_node *node = parse_in_scope(parser);
+    parser->lexer.has_single_quotes = has_single_quotes;
     parser->scope = outer;
     if (node != NULL) return node;
     parser->request->new_in_0_7 = "a filter without a word";

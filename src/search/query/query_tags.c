@@ -102,6 +102,11 @@ static struct query_node *tag_node(struct query_parser *parser, const struct sea
     if (tag.size == 0 && match != MATCH_EXACT) return parser_nothing(parser, offset, "no tag");
     struct query_node *node = parser_node(parser, QUERY_TAG);
     if (node == NULL) return NULL;
+    /* The index has trimmed the same text. */
+    if (match == MATCH_EXACT && field->separator != 0 && words_trim_tag(tag).size < tag.size) {
+        tag = words_trim_tag(tag);
+        parser->request->new_in_0_7 = "a tag with spaces around it";
+    }
     if (!(field->flags & FIELD_CASESENSITIVE)) {
         buffer_clear(&parser->lowered);
         characters_append_tag(tag, &parser->lowered);

@@ -19,17 +19,29 @@ bool query_term_follows(const struct query_parser *parser)
     return text_follows(&parser->lexer, lexer_peek(&parser->lexer, 0) == '*' ? 1 : 0);
 }
 
+/* Takes a parameter that has only quotes around it. */
+static bool accept_quoted_parameter(struct query_parser *parser, struct bytes *value)
+{
+    struct lexer *lexer = &parser->lexer, ahead = *lexer;
+    char quote[] = { (char)lexer_peek(lexer, 0), 0 };
+    ahead.at++;
+    if (!lexer_accept(&ahead, "$")) return false;
+    struct bytes name = lexer_name(&ahead);
+    if (name.size == 0 || !lexer_accept(&ahead, quote)) return false;
+    /* A phrase may be a price, or the name of a variable. */
+    if (quote[0] == '"' && parser_find_parameter(parser, name) == NULL) return false;
+    lexer->at++;
+    parser_parameter(parser, value);
+    lexer->at = ahead.at;
+    return true;
+}
+
 bool query_read_pattern(struct query_parser *parser, struct bytes *pattern)
 {
-    struct lexer *lexer = &parser->lexer, name = *lexer;
+    struct lexer *lexer = &parser->lexer;
     size_t offset = lexer->at - 1;
-    if (lexer_accept(&name, "'$") && lexer_name(&name).size > 0 && lexer_accept(&name, "'")) {
-        lexer->at++;
-        parser_parameter(parser, pattern);
-        lexer->at = name.at;
-    } else if (lexer_peek(lexer, 0) != '\'' || !lexer_quoted(lexer, pattern)) {
-        return false;
-    }
+    if (lexer_peek(lexer, 0) != '\'') return false;
+    if (!accept_quoted_parameter(parser, pattern) && !lexer_quoted(lexer, pattern)) return false;
     if (pattern->size > SEARCH_PATTERN_SIZE_MAX)
         parser_fail(parser, offset, "Pattern exceeds %d bytes", SEARCH_PATTERN_SIZE_MAX);
     return true;
@@ -44,10 +56,21 @@ static bool read_term(struct query_parser *parser, struct text_term *term)
         term->text = lexer_word(lexer);
     } else if (lexer_peek(lexer, 0) == '$') {
         term->form = TERM_PARAMETER;
+        term->is_value = true;
         parser_parameter(parser, &term->text);
     } else {
         term->form = TERM_QUOTED;
-        if (!lexer_quoted(lexer, &term->text)) parser_fail_syntax(parser);
+        if (parser->rules == RULES_UNCHOSEN && lexer_peek(lexer, 0) == '\'') {
+            parser_fail(parser, lexer->at,
+                        "Ambiguous query: single quotes make a phrase only from dialect 2 on. Add "
+                        "DIALECT or double quotes, or set search-default-dialect,");
+        }
+        term->is_value =
+            lexer_peek(lexer, 0) == '"' && accept_quoted_parameter(parser, &term->text);
+        if (term->is_value)
+            parser->request->new_in_0_7 = "a parameter in quotes";
+        else if (!lexer_quoted(lexer, &term->text))
+            parser_fail_syntax(parser);
     }
     if (term->form == TERM_BARE && bytes_equal(term->text, BYTES("w")) && !is_suffix &&
         parser->rules != RULES_DIALECT_1 && query_read_pattern(parser, &term->text))
@@ -66,7 +89,8 @@ struct term_cutter {
     struct word_cutter cutter;
     struct word next;
     bool has_next, has_bigram;
-    size_t count; /* of the words that were taken */
+    bool has_node; /* one of the earlier words was not dropped */
+    size_t count;  /* of the words that were taken */
 };
 
 static void advance(struct term_cutter *words)
@@ -99,6 +123,10 @@ static bool is_followed(const struct term_cutter *words, const struct word *word
     if (words->term->takes_any_word &&
         (word->kind != WORD_SPACED || words->next.kind != WORD_SPACED))
         return false;
+    /* Such a script has no space behind a comma either. */
+    if (word->kind != WORD_SPACED && words->next.kind != WORD_SPACED &&
+        words->next.start > word->end)
+        return false;
     return words->next.is_joined;
 }
 
@@ -125,7 +153,8 @@ static struct query_node *word_node(struct query_parser *parser, const struct te
     return node;
 }
 
-/* A word that need not stand next to another. Only such a word has a stem, or can be dropped. */
+/* A word that need not stand next to another. Only such a word has a stem, or can be dropped. In a
+ * parameter it keeps its stem beside stars and percent signs, so that these only find more. */
 static struct query_node *single_word(struct term_cutter *words, const struct word *word)
 {
     struct query_parser *parser = words->parser;
@@ -141,14 +170,18 @@ static struct query_node *single_word(struct term_cutter *words, const struct wo
     node->skips_stop_words = match != MATCH_EXACT && !is_typed && !term->scope.is_named;
     if (word->is_stop_word) {
         if (match == MATCH_EXACT) parser->request->new_in_0_7 = "a stop word in a filter";
-    } else if (match == MATCH_EXACT && word->kind == WORD_SPACED && !is_quoted &&
+        /* It may be complete, and the results must not vanish until the next word begins. */
+        if (is_typed && !term->scope.is_named && words->has_node && !term->takes_any_word)
+            return parser_wrap(parser, QUERY_OPTIONAL, node);
+    } else if ((match == MATCH_EXACT || is_typed) && word->kind == WORD_SPACED && !is_quoted &&
                parser->stemmer != NULL &&
                !text_fields_are_empty(
                    text_fields_select(term->scope.fields, parser->unstemmed_fields, false))) {
         node->stem = parser_keep(parser, words_stem(parser->stemmer, word->accented));
         /* Only for 0.6: it makes two terms of this, so its statistics have another size. */
-        if (term->scope.is_named && !text_fields_are_empty(text_fields_select(
-                                        term->scope.fields, parser->unstemmed_fields, true)))
+        if (match == MATCH_EXACT && term->scope.is_named &&
+            !text_fields_are_empty(
+                text_fields_select(term->scope.fields, parser->unstemmed_fields, true)))
             parser->request->new_in_0_7 = "one clause for fields with and without NOSTEM";
     }
     return node;
@@ -186,7 +219,7 @@ static struct query_node *all_words(struct query_parser *parser, const struct te
 {
     struct bytes text = term->text;
     /* In a query, `a\_b` is the one word `a_b`. In a parameter it may be part of a path. */
-    if (term->form != TERM_PARAMETER && bytes_index_of(text, '\\') >= 0) {
+    if (!term->is_value && bytes_index_of(text, '\\') >= 0) {
         buffer_clear(&parser->unescaped);
         lexer_unescape(text, &parser->unescaped);
         text = buffer_bytes(&parser->unescaped);
@@ -195,11 +228,15 @@ static struct query_node *all_words(struct query_parser *parser, const struct te
     word_cutter_init(&words.cutter, parser->definition->language, text);
     struct node_list list = { 0 };
     advance(&words);
-    while (words.has_next && !parser->has_failed) node_list_add(&list, adjacent_words(&words));
+    while (words.has_next && !parser->has_failed) {
+        node_list_add(&list, adjacent_words(&words));
+        words.has_node = list.first != NULL;
+    }
     word_cutter_fini(&words.cutter);
 
     bool is_phrase = term->form == TERM_QUOTED;
-    if (is_phrase && words.count == 0) return parser_nothing(parser, term->offset, "no word");
+    if (term->form != TERM_BARE && words.count == 0)
+        return parser_nothing(parser, term->offset, "no word");
     if (words.has_bigram || (words.count != 1 && !(is_phrase && term->match == MATCH_EXACT)))
         parser->request->new_in_0_7 = "a term that is cut into words";
     return parser_join(parser, term->takes_any_word ? QUERY_OR : QUERY_AND, list);
@@ -215,7 +252,7 @@ static struct query_node *empty_term(struct query_parser *parser, const struct t
         if (node != NULL) node->text_fields = fields;
         return node;
     }
-    if (term->match == MATCH_EXACT && term->form == TERM_QUOTED)
+    if (term->match == MATCH_EXACT && !term->is_value)
         return parser_fail_empty(parser, term->offset);
     return parser_nothing(parser, term->offset, "no word");
 }
@@ -263,10 +300,23 @@ static struct query_node *build(struct query_parser *parser, struct text_term te
     return last->node;
 }
 
+/* RedisVL writes AND between its clauses, and counts on that being a stop word. */
+static bool is_conjunction(const struct query_parser *parser, const struct text_term *term)
+{
+    struct lexer ahead = parser->lexer;
+    return term->form == TERM_BARE && term->match == MATCH_EXACT && !term->scope.is_named &&
+           bytes_equal(term->text, BYTES("AND")) && term->offset > 0 &&
+           lexer_skip(&ahead) != LEXER_END && lexer_peek(&ahead, 0) != ')';
+}
+
 struct query_node *query_parse_term(struct query_parser *parser)
 {
     struct text_term term;
-    return read_term(parser, &term) ? build(parser, term) : NULL;
+    if (!read_term(parser, &term)) return NULL;
+    if (!is_conjunction(parser, &term)) return build(parser, term);
+    if (!words_is_stop_word(parser->definition->language, BYTES("and")))
+        parser->request->new_in_0_7 = "AND between clauses";
+    return NULL;
 }
 
 struct query_node *query_parse_fuzzy(struct query_parser *parser)
@@ -276,6 +326,7 @@ struct query_node *query_parse_fuzzy(struct query_parser *parser)
     while (term.edit_count < SEARCH_EDITS_MAX && lexer_accept(lexer, "%")) term.edit_count++;
     if (lexer_skip_space(lexer) == '$') {
         term.form = TERM_PARAMETER;
+        term.is_value = true;
         parser_parameter(parser, &term.text);
     } else if ((term.text = lexer_word(lexer)).size == 0) {
         return parser_fail_syntax(parser);

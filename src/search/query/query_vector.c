@@ -311,6 +311,9 @@ void query_add_vsim(struct query_parser *parser, const struct vsim_clause *vsim)
     if (parser->has_failed || !read_vsim_vector(parser, field, vsim->vector, vector)) return;
     if (vsim->ef_runtime.size > 0)
         set_tuning(parser, vector, BYTES("EF_RUNTIME"), (struct value){ vsim->ef_runtime });
+    /* RedisVL writes it unasked here, as it does in a definition. */
+    if (vector->ef_runtime == VECTOR_USUAL_EF_RUNTIME)
+        vector->ef_runtime = field->vector.ef_runtime;
     if (vsim->epsilon.size > 0)
         set_tuning(parser, vector, BYTES("EPSILON"), (struct value){ vsim->epsilon });
     vector->policy = vsim->policy;

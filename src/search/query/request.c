@@ -499,7 +499,8 @@ static bool read_query(struct request_reader *reader, struct bytes text)
         parser->stemmer = words_language_for_stems(parser->definition->language, reader->language);
     parser->lexer = (struct lexer){ .text = text.size > 0 ? text : BYTES_EMPTY,
                                     .language = parser->definition->language,
-                                    .has_single_quotes = parser->rules == RULES_DIALECT_2 };
+                                    .has_single_quotes = parser->rules == RULES_DIALECT_2 ||
+                                                         parser->rules == RULES_UNCHOSEN };
 
     node_list_add(&reader->filters, query_parse(parser));
     parser->request->query = parser_join(parser, QUERY_AND, reader->filters);

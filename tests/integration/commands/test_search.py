@@ -1,5 +1,7 @@
 """Tests the search commands as clients see them: against replies recorded from RediSearch and
 valkey-search, their rights, options and limits, and on each port of a cluster of one shard.
+The recordings lack the steps in which Eir differs on purpose. Where only its words or BM25STD's
+constants differ, they hold Eir's answers, which the models of tests/unit/search check.
 tests/unit/node/search/test_slices.c has the queries that wait."""
 import json
 import pathlib

@@ -31,6 +31,13 @@ TYPED = {
     ("$q", "Williams"): "3",
     ("$q*", "lord of th"): "3",
     ("$q*", "lord of the"): "3",
+    ("$q*", "the lords"): "3",
+    ("$q*", "lord a"): "3",
+    ("%$q%", "lrod ringing"): "3",
+    ('"$q"', "lord of the rings"): "3",
+    ('"$q"', "lord rings"): "",
+    ("@meta.n:[1 2] $q", "?!"): "",
+    ("@g:{$q}", " memories alice "): "2",
     ("$q*", "wi-f"): "1",
     ("$q*", "wi f"): "12",
     ("$q*", "lor rings"): "",
@@ -60,6 +67,9 @@ FILTERS = {
     "@g:{a b}": "",
     "wi\\-fi 3.0": "1",
     "fast>node": "1",
+    "@t:Wi-Fi": "1",
+    "-(@t:Wi-Fi)": "234",
+    '"rings will"': "",
 }
 
 
@@ -92,6 +102,14 @@ class Meaning(eirtest.TestCase):
             query, _, dialect = line.partition(" DIALECT ")
             options = ("DIALECT", dialect) if dialect else ()
             self.assertEqual(self.found(query, *options), keys, line)
+
+    def test_and_between_clauses_is_no_word_although_it_is_no_stop_word(self):
+        self.client.call("FT.DROPINDEX", "i")
+        self.client.call(*CREATE[:2], "STOPWORDS", 0, *CREATE[2:])
+        self.fill({"1": ("t", "fox", "g", "x"), "2": ("t", "fox and hen", "g", "x")})
+        for query, keys in (("(@t:(fox) AND @g:{x})", "12"), ("fox and @g:{x}", "2"), ("AND", "2"),
+                            ("fox AND", "2"), ("@t:(fox AND fox)", "2")):
+            self.assertEqual(self.found(query, "DIALECT", 2), keys, query)
 
     def test_the_configured_dialect_holds_for_aggregations_too(self):
         self.fill(DOCUMENTS)

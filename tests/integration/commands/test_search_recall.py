@@ -59,6 +59,11 @@ class Defaults(eirtest.TestCase):
         self.assertGreaterEqual(recall("usual", 10), 0.95)
         self.assertLess(recall("plain", 10, "EF_RUNTIME 10"), 0.9)
         self.assertLess(recall("narrow", 10), 0.9)
+        plain, usual = ([reply[3] for reply in self.client.pipeline([
+            ("FT.HYBRID", "i", "SEARCH", "x", "VSIM", "@plain", packed(query), *method.split(),
+             "FILTER", 3, "*", "POLICY", "BATCHES") for query in queries])]
+            for method in ("", "KNN 4 K 10 EF_RUNTIME 10"))
+        self.assertEqual(usual, plain)
 
     def test_a_stored_vector_finds_its_group_within_a_radius(self):
         stored = [[mean + self.chance.gauss(0, 0.05) for mean in center]

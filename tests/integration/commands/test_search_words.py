@@ -153,7 +153,10 @@ class Words(eirtest.TestCase):
                 ("这是图像处理的像", "图像处理", "这是[图像处理]的像"), ("画像と像", "像", "画[像]と[像]"),
                 ("1½ hy\u00adphen", "2 hyphen", "[1½] [hy\u00adphen]"),
                 ("installées", "installer", "[installées]"),
-                ("war of the worlds", '"of the"', "war [of] [the] worlds")):
+                ("the war of the worlds", '"of the"', "the war [of] [the] worlds"),
+                ("la la la land", '"la la land"', "la [la] [la] [land]"),
+                ("京都と東京都", "東京都", "京都と[東京都]"), ("น้ำ ทำงาน", "น้ำ", "[น้ำ] ทำงาน"),
+                ("接口3 口", "口3", "接[口3] 口")):
             self.fill("LANGUAGE french SCHEMA t TEXT", [text])
             reply = self.client.call("FT.SEARCH", "i", query, "HIGHLIGHT", "TAGS", "[", "]")
             self.assertEqual(reply[2][1].decode(), wanted)

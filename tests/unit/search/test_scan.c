@@ -285,7 +285,7 @@ static void choose_term(struct query_node *node)
         node->text = bytes_from(node->text, (size_t)below((int)node->text.size));
     if (node->match == MATCH_PREFIX || node->match == MATCH_INFIX)
         node->text.size -= (size_t)below((int)node->text.size);
-    if (node->kind == QUERY_WORD && node->match == MATCH_EXACT && below(4) > 0)
+    if (node->kind == QUERY_WORD && below(4) > (node->match == MATCH_EXACT ? 0 : 2))
         node->stem = bytes_text(stems[below(4) == 0][word]);
 }
 
@@ -403,8 +403,10 @@ static bool text_matches(const struct query_node *node, const char *word)
 static bool matches_at(const struct query_node *node, const struct model_doc *doc, size_t at)
 {
     if (node->kind == QUERY_PHRASE) {
+        size_t first = at;
         for (const struct query_node *word = node->first_child; word; word = word->next, at++)
-            if (at == doc->word_count || !(node->text_fields.bits[0] >> doc->fields[at] & 1) ||
+            if (at == doc->word_count || doc->fields[at] != doc->fields[first] ||
+                !(node->text_fields.bits[0] >> doc->fields[at] & 1) ||
                 !text_matches(word, words[doc->words[at]]))
                 return false;
         return true;

@@ -291,7 +291,7 @@ static bool has_phrase(const struct query_node *node, const struct model_doc *do
     for (int start = 0; start < doc->word_count; start++) {
         const struct query_node *word = node->first_child;
         for (int at = start; word != NULL && at < doc->word_count; at++, word = word->next)
-            if (!is_sought(word, doc->words[at]) ||
+            if (!is_sought(word, doc->words[at]) || doc->fields[at] != doc->fields[start] ||
                 (word->next != NULL && is_followed_by_stop_word(at)) ||
                 !(node->text_fields.bits[0] >> doc->fields[at] & 1))
                 break;
