@@ -162,11 +162,15 @@ static struct pipeline_load *find_form(struct pipeline_reader *reader,
 {
     struct aggregate_pipeline *pipeline = reader->pipeline;
     struct pipeline_load load = pipeline->loads[column->loads[FORM_SHOWN]];
-    bool is_number = is_numeric(field_of(reader, &load));
-    bool differs = is_number ? load.kind != LOAD_NUMBER : load.kind == LOAD_PATH;
+    /* Steps get numbers and points as the index reads them, so one that does not fit is missing. */
+    const struct search_field *field = field_of(reader, &load);
+    enum load_kind kind = is_numeric(field)                           ? LOAD_NUMBER
+                          : field != NULL && field->type == FIELD_GEO ? LOAD_INDEXED
+                                                                      : load.kind;
+    bool differs = kind != load.kind || kind == LOAD_PATH;
     if (!differs || has_older_member(reader)) form = FORM_SHOWN;
     if (column->loads[form] < 0) {
-        if (is_number) load.kind = LOAD_NUMBER;
+        load.kind = kind;
         load.form = form;
         load.slot = add_slot(reader);
         load.borrows_path = true;

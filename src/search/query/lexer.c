@@ -175,8 +175,9 @@ static size_t word_end(const struct lexer *lexer, size_t ahead)
 struct bytes lexer_word(struct lexer *lexer)
 {
     size_t size = word_end(lexer, 0);
-    /* Nobody who writes `Coca-Cola` wants what lacks the second half. */
-    while (size > 0 && lexer->language != NULL && lexer_peek(lexer, size) == '-' &&
+    /* Libraries leave these unescaped in names and paths. Nobody who writes `Coca-Cola` wants what
+     * lacks the second half. */
+    while (size > 0 && lexer->language != NULL && is_one_of(lexer_peek(lexer, size), "-./") &&
            continues_word(lexer, size + 1))
         size = word_end(lexer, size + 1);
     return take(lexer, size);

@@ -196,7 +196,7 @@ static struct query_node *parse_in_scope(struct query_parser *parser)
 /* A clause that names a field is never dropped, or the filter would vanish. */
 static struct query_node *parse_text_clause(struct query_parser *parser, struct text_fields fields)
 {
-    size_t offset = parser->lexer.at;
+    size_t offset = parser->lexer.at, term_count = parser->text_term_count;
     struct text_scope outer = parser->scope;
     parser->scope.fields = text_fields_select(outer.fields, fields, true);
     parser->scope.is_named = true;
@@ -205,6 +205,9 @@ static struct query_node *parse_text_clause(struct query_parser *parser, struct 
     struct query_node *node = parse_in_scope(parser);
     parser->lexer.has_single_quotes = has_single_quotes;
     parser->scope = outer;
+    /* The value is missing, and the field has taken the next clause for it. */
+    if (node != NULL && node->kind != QUERY_ALL && parser->text_term_count == term_count)
+        return parser_fail(parser, offset, "Syntax error: a TEXT field has no word,");
     if (node != NULL) return node;
     parser->request->new_in_0_7 = "a filter without a word";
     return parser_nothing(parser, offset, "no word");

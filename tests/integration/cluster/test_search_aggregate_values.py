@@ -102,6 +102,13 @@ class OneServer(eirtest.TestCase):
                 for steps in "", " FILTER !exists(@n)||@n>0":
                     self.assertEqual(self.ask("LOAD " + names + steps + dialect)[1:], wanted)
 
+    def test_a_loaded_point_that_does_not_fit_is_missing_to_the_steps(self):
+        for _ in self.each_kind({"at": "GEO"}, [{"at": "nowhere"}, {"at": "1,1"}]):
+            for load in "", "LOAD 1 @at", "LOAD *":
+                rows = self.ask(load + " APPLY geodistance(@at,1,1) AS d")[1:]
+                self.assertEqual([dict(zip(row[::2], row[1::2])).get("d") for row in rows],
+                                 [None, "0"], load)
+
     def test_a_loaded_array_is_grouped_by_its_elements(self):
         self.fill("json", "SCHEMA $.g[*] AS g TAG", [{"g": ["a", "b"]}, {"g": ["b"]}])
         for load in "LOAD 1 @g", "LOAD 3 $.g AS g", "LOAD 1 @g DIALECT 3":

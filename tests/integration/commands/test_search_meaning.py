@@ -146,7 +146,8 @@ class Meaning(eirtest.TestCase):
             is_refused = isinstance(found, ReplyError)
             counts[is_refused] += 1
             if is_refused:
-                self.assertRegex(str(found), "^Ambiguous|^A negated clause has no field", query)
+                self.assertRegex(str(found), "^Ambiguous|^A negated clause has no field"
+                                             "|a TEXT field has no word", query)
             else:
                 self.assertEqual(found, self.found(query, "DIALECT", 1), query)
         self.assertGreater(min(counts.values()), 400)
