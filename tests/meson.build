@@ -49,12 +49,6 @@ if check_dep.found()
 
   # Histories that are known to fail: the simulator, the seed, its options, and the violation.
   foreach known : [
-    # A new shard's first data record stalls, the power fails, and the AOF tears after a SELECT.
-    [deep_program, '1799140192300', ['--pinned', '--proxy', '--mode', 'consensus'],
-      'confirmed write lost'],
-    # One of four voters is gone, and the leader restarts between sending and saving a value that
-    # adds a voter. Nobody is elected.
-    [consensus_program, '1799153604799', [], 'progress: nothing commits'],
     # In classic mode, a node gives up a better copy after 56 s instead of 60.
     [sim_program, '3654',
       ['--outage', '--no-consensus', '--primaries', '3', '--replicas', '1', '--histories', '1'],

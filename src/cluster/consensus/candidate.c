@@ -76,6 +76,12 @@ static void correct(struct consensus *consensus, const struct consensus_message 
         consensus_send_committed(consensus, &message->sender.node);
 }
 
+static bool are_voters_uncommitted(const struct consensus *consensus)
+{
+    struct stamp committed = consensus_value_stamp(consensus->store.committed);
+    return stamp_compare(accepted_config(consensus)->id, committed) > 0;
+}
+
 void candidate_on_prevote(struct consensus *consensus, const struct consensus_message *message)
 {
     ensure(message->term >= consensus->store.term);
@@ -95,6 +101,25 @@ void candidate_on_prevote(struct consensus *consensus, const struct consensus_me
     }
     if (consensus->role == ROLE_LEADER && leader_announce(consensus, &message->sender)) return;
     correct(consensus, message);
+    /* The trusted leader may have restarted, and lost the value that made this node a voter. It
+     * then never asks this node for a pre-vote, unless a status reminds it. A committed value
+     * needs no reminder, since it is relayed. */
+    if (!is_wanted && consensus->role != ROLE_LEADER && are_voters_uncommitted(consensus))
+        consensus_send_saved(consensus, &consensus->leader.node,
+                             consensus_message_of(consensus, CONSENSUS_STATUS));
+}
+
+void candidate_on_status(struct consensus *consensus, const struct consensus_message *message)
+{
+    ensure(consensus->role != ROLE_LEADER);
+    /* Only a node that has voted for itself, and stands no more, can have led in this term. */
+    if (consensus->role == ROLE_CANDIDATE || !consensus_is_me(consensus, &consensus->store.vote))
+        return;
+    /* The ordinary pre-votes reach the voters that this node knows. */
+    if (consensus_voter_index(consensus, &message->sender) >= 0) return;
+    COVERAGE_MARK("unknown-voter-trusts-former-leader", true);
+    consensus_send_saved(consensus, &message->sender.node,
+                         consensus_message_of(consensus, CONSENSUS_PREVOTE));
 }
 
 void candidate_on_vote(struct consensus *consensus, const struct consensus_message *message)

@@ -80,7 +80,10 @@ static void receive(struct consensus *consensus, const struct consensus_message 
     case CONSENSUS_PROPOSAL: follower_on_proposal(consensus, message); break;
     case CONSENSUS_RELAY: follower_on_relay(consensus, message); break;
     case CONSENSUS_STATUS:
-        if (consensus->role == ROLE_LEADER) leader_on_status(consensus, message);
+        if (consensus->role == ROLE_LEADER)
+            leader_on_status(consensus, message);
+        else
+            candidate_on_status(consensus, message);
         break;
     case CONSENSUS_MESSAGE_END: ensure_unreachable();
     }

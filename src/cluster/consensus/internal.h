@@ -173,6 +173,8 @@ time_ms leader_deadline(const struct consensus *consensus);
 /* --- candidate.c --- */
 
 void candidate_on_prevote(struct consensus *consensus, const struct consensus_message *message);
+/* Tells a voter that takes this node for the leader that it leads no more. */
+void candidate_on_status(struct consensus *consensus, const struct consensus_message *message);
 void candidate_on_vote(struct consensus *consensus, const struct consensus_message *message);
 void candidate_on_grant(struct consensus *consensus, const struct consensus_message *message);
 void candidate_on_handover(struct consensus *consensus, const struct consensus_message *message);

@@ -185,6 +185,9 @@ static void check(struct cluster *cluster)
         cluster->options.has_aof && cluster->facts.lacks_aof && !lineage->has_stopped_cleanly;
     COVERAGE_MARK("first-record-and-aof-lost",
                   misses_aof && lineage->is_boot_unsaved && !lineage->record.has_keys);
+    COVERAGE_MARK("aof-tears-before-first-record",
+                  cluster->facts.has_torn_aof && data.has_keys && lineage_has_record(cluster) &&
+                      !lineage->record.has_keys && lineage->record.offset == 0);
     if (misses_aof) lineage_doubt(cluster);
     begin_loss(cluster, !cluster->facts.lost_lineage && verdict == LINEAGE_INTACT);
     if (!lineage->is_unsure)
@@ -391,9 +394,13 @@ bool lineage_read_boot(struct cluster *cluster, struct bytes text)
     return number_parse_unsigned(text, &cluster->lineage.boot_id);
 }
 
+/* A replication id alone counts too. It is recorded at the first start, and so is saved no later
+ * than the node's slots. It shows that the data files are Eir's, even if the power fails before the
+ * first keys are recorded. */
 bool lineage_has_record(const struct cluster *cluster)
 {
-    return cluster->lineage.record.has_keys || cluster->lineage.record.offset > 0;
+    const struct lineage_record *record = &cluster->lineage.record;
+    return record->has_keys || record->offset > 0 || !id_is_none(record->replication_id);
 }
 
 void lineage_write_record(const struct cluster *cluster, struct buffer *into)

@@ -4,6 +4,7 @@
 #include "history.h"
 
 #include "base/number.h"
+#include "hooks/marks.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -39,6 +40,7 @@ static const struct plant plants[] = {
 struct arguments {
     uint64_t seed, histories;
     const struct plant *plant; /* the deliberate bug to switch on, or NULL */
+    const char *mark;          /* the coverage mark that a history must reach, or NULL */
     bool is_traced;
 };
 
@@ -48,6 +50,10 @@ static bool parse_option(const char *name, const char *value, struct arguments *
         return number_parse_unsigned(bytes_text(value), &arguments->seed);
     if (strcmp(name, "--histories") == 0)
         return number_parse_unsigned(bytes_text(value), &arguments->histories);
+    if (strcmp(name, "--reach") == 0) {
+        arguments->mark = value;
+        return true;
+    }
     for (size_t i = 0; strcmp(name, "--plant") == 0 && i < COUNT_OF(plants); i++) {
         if (strcmp(value, plants[i].name) != 0) continue;
         arguments->plant = &plants[i];
@@ -113,14 +119,17 @@ static bool run_histories(const struct arguments *arguments)
                (unsigned long long)done, failed, commits, terms, stuck, digest);
         fflush(stdout);
     }
-    return failed == 0;
+    bool is_reached = arguments->mark == NULL || marks_was_reached(arguments->mark);
+    if (!is_reached) printf("no history has reached %s\n", arguments->mark);
+    return failed == 0 && is_reached;
 }
 
 int main(int count, char **words)
 {
     struct arguments arguments = { .seed = 1, .histories = 1 };
     if (!parse(count, words, &arguments)) {
-        fputs("usage: consensus [--seed S] [--histories N] [--trace] [--plant NAME]\nplants:",
+        fputs("usage: consensus [--seed S] [--histories N] [--trace] [--plant NAME] "
+              "[--reach MARK]\nplants:",
               stderr);
         for (size_t i = 0; i < COUNT_OF(plants); i++) fprintf(stderr, " %s", plants[i].name);
         fputs("\n", stderr);

@@ -2,6 +2,7 @@
  * millisecond. */
 #include "world.h"
 
+#include "hooks/marks.h"
 #include "lib/suite.h"
 
 static struct world *world;
@@ -74,6 +75,26 @@ START_TEST(a_leader_without_a_majority_resigns)
     ck_assert(view_of(0).is_leader);
     world_run(world, 1);
     ck_assert(!view_of(0).is_leader);
+}
+END_TEST
+
+/* Node 1 needs the vote of node 3, which trusts a leader that no longer knows it. */
+START_TEST(a_new_voter_learns_that_its_leader_has_restarted)
+{
+    begin(4, 3);
+    world_crash(world, 2);
+    time_ms save_ms = world->nodes[0].save_takes_ms;
+    world->nodes[0].save_takes_ms = (time_ms)1 << 40;
+    ck_assert_int_eq(propose_voters(0, 0xf), PROPOSAL_ALLOWED);
+    world_run(world, 10);
+    world_crash(world, 0);
+    world->nodes[0].save_takes_ms = save_ms;
+    world_start(world, 0);
+    detect_all();
+    marks_reset();
+    world_run(world, 5 * SILENCE_MS);
+    ck_assert(view_of(1).is_leader || view_of(3).is_leader);
+    ck_assert(marks_was_reached("unknown-voter-trusts-former-leader"));
 }
 END_TEST
 
@@ -219,6 +240,7 @@ int main(void)
     tcase_add_test(tests, the_first_voter_replaces_a_crashed_leader_without_waiting);
     tcase_add_test(tests, a_restarted_or_cut_off_voter_does_not_depose_the_leader);
     tcase_add_test(tests, a_leader_without_a_majority_resigns);
+    tcase_add_test(tests, a_new_voter_learns_that_its_leader_has_restarted);
     tcase_add_test(tests, a_leader_whose_disk_hangs_is_replaced);
     tcase_add_loop_test(tests, a_leader_is_elected_and_stays_however_slow_the_disks_are, 0, 128);
     tcase_add_test(tests, with_three_voters_one_changes_at_a_time_and_never_the_leader);

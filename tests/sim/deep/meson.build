@@ -127,6 +127,8 @@ pinned_seeds = [
     'question-after-answered-probe'],
   ['a publisher ends behind a cut that is older than the subscriber', ['--proxy'], '1799095101384',
     'unheard-publisher-ends'],
+  ['an AOF tears after a SELECT, before the first record of its keys',
+    ['--pinned', '--proxy', '--mode', 'consensus'], '1799140192300', 'aof-tears-before-first-record'],
 ]
 foreach pinned : pinned_seeds
   deep_runs += {pinned[0]: pinned[1] + ['--seed', pinned[2], '--reach', pinned[3]]}
