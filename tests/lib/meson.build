@@ -34,3 +34,4 @@ interpreter_dep = declare_dependency(link_with: interpreter_lib,
 # slow_disk.py builds its own, without sanitizers; this one is for warnings and the linter.
 static_library('eir_slow_disk', files('hosts/slow_disk.c'))
 static_library('eir_wrong_clock', files('hosts/wrong_clock.c')) # likewise
+static_library('eir_other_stemmer', files('hosts/other_stemmer.c')) # likewise

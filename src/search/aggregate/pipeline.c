@@ -268,16 +268,19 @@ static bool read_load(struct pipeline_reader *reader)
     if (reader->has_grouped)
         return arguments_fail(arguments, "LOAD cannot follow GROUPBY, whose rows have no keys");
     reader->has_load = true;
-    if (arguments_accept(arguments, "*")) {
+    const struct bytes *list = &BYTES("*");
+    size_t count = 1;
+    if (!arguments_accept(arguments, "*") &&
+        !arguments_list(arguments, "LOAD", SEARCH_ARGUMENTS_MAX, &list, &count))
+        return false;
+    /* redis-py counts the star. */
+    if (count == 1 && bytes_equal(list[0], BYTES("*"))) {
         struct pipeline_load all = { .kind = LOAD_ALL_FIELDS, .index = -1 };
         if (reader->has_all_fields) return true;
         reader->has_all_fields = true;
         if (reader->definition->is_json) all = resolve(reader, BYTES("$"));
         return add_load(reader, BYTES("$"), all) != NULL;
     }
-    const struct bytes *list;
-    size_t count;
-    if (!arguments_list(arguments, "LOAD", SEARCH_ARGUMENTS_MAX, &list, &count)) return false;
     for (size_t i = 0; i < count; i++) {
         struct bytes identifier = without_at(list[i]), name = identifier;
         if (i + 1 < count && bytes_is_word(list[i + 1], "AS")) {

@@ -68,7 +68,8 @@ struct query_parser {
     struct lexer lexer;
     enum dialect_rules rules;
     enum operator_binding binding;
-    bool may_be_ambiguous; /* dialect 1 might bind an operator otherwise */
+    bool negates_one_operand; /* in spite of dialect 1's binding */
+    bool may_be_ambiguous;    /* dialect 1 might bind an operator otherwise */
     bool has_met_knn;
     bool takes_any_word;    /* the latest attributes have `$operator: or` */
     size_t negation_count;  /* around the parser's place */

@@ -332,7 +332,8 @@ static struct query_node *parse_star(struct query_parser *parser)
 static struct query_node *parse_negation(struct query_parser *parser, const char *ends)
 {
     parser->negation_count++;
-    struct query_node *node = parse_reach(parser, ends);
+    struct query_node *node =
+        parser->negates_one_operand ? parse_operand(parser, ends) : parse_reach(parser, ends);
     parser->negation_count--;
     return parser_wrap(parser, QUERY_NOT, node);
 }
@@ -443,8 +444,11 @@ static bool is_ambiguous(struct query_parser parser, const struct query_node *tr
 struct query_node *query_parse(struct query_parser *parser)
 {
     parser->binding = parser->rules == RULES_DIALECT_1 ? BINDING_DIALECT_1 : BINDING_DIALECT_2;
-    const struct query_parser before = *parser;
+    struct query_parser before = *parser;
     struct query_node *tree = parse_all(parser);
+    /* Neither module has vectors in dialect 1, so Haystack's `(-@a:{x} @b:{y})=>[KNN ...]` has only
+     * one meaning. A bar beside a filter is still refused, since that is a person's mistake. */
+    before.negates_one_operand = parser->vector_count > 0;
     if (tree == NULL || parser->rules != RULES_UNCHOSEN || !parser->may_be_ambiguous ||
         !is_ambiguous(before, tree))
         return tree;

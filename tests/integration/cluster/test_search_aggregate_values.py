@@ -104,6 +104,7 @@ class OneServer(eirtest.TestCase):
 
     def test_a_loaded_point_that_does_not_fit_is_missing_to_the_steps(self):
         for _ in self.each_kind({"at": "GEO"}, [{"at": "nowhere"}, {"at": "1,1"}]):
+            self.assertEqual(self.ask("LOAD 1 *"), self.ask("LOAD *"))
             for load in "", "LOAD 1 @at", "LOAD *":
                 rows = self.ask(load + " APPLY geodistance(@at,1,1) AS d")[1:]
                 self.assertEqual([dict(zip(row[::2], row[1::2])).get("d") for row in rows],

@@ -1,6 +1,5 @@
 /* An LD_PRELOAD library that makes libstemmer look like another release: it has the language that
  * STEMMER_ADDS names, which it stems as English, and lacks that of STEMMER_LACKS. */
-#define _GNU_SOURCE
 #include <dlfcn.h>
 #include <stdlib.h>
 #include <string.h>

@@ -181,6 +181,8 @@ static const char *const trees[][3] = {
     { "*", "FILTER n 1 2 FILTER n 0 inf", "and([1 2],[0 inf],all)" },
 
     { "@g:{x} @n:[1 2] =>[KNN 2 @v $q]", VECTOR, "and({x},[1 2])" },
+    { "(-@g:{x} @n:[1 2])=>[KNN 2 @v $q]", VECTOR, "and(not({x}),[1 2])" },
+    { "(-(@g:{x} | @g:{y}) | @n:[1 2])=>[KNN 2 @v $q]", VECTOR, "or(not(or({x},{y})),[1 2])" },
     { "-@v:[vector_range 0.5 $q]", VECTOR, "not(within 0.5)" },
     { "~@v:[VECTOR_RANGE 1 $q]=>{$yield_distance_as: d}", VECTOR, "maybe(within 1)" },
 
@@ -335,6 +337,7 @@ static const char *const errors[][3] = {
     { "$p=>{$operator: xor}", "PARAMS 2 p y", "`and` or `or`" },
     { "@t:? @g:{x}", "", "a TEXT field has no word" },
     { "@t: (@n:[1 2])", D1, "a TEXT field has no word" },
+    { "(@g:{x} y|z)=>[KNN 2 @v $q]", VECTOR, "Ambiguous query" },
     { "z 'x y'", "", "Ambiguous query: single quotes" },
     { "@g:{}", "", "Syntax error at offset 4" },
     { "@n:[1 nan]", "", "Syntax error at offset 6" },
