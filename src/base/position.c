@@ -42,10 +42,15 @@ static const unsigned ignored[] = {
     [RANK_FOR_OPERATOR] = 0,
 };
 
-/* An AOF is an advantage only for a replica that can also catch up. */
-static bool has_better_disk(const struct ranked_copy *a, const struct ranked_copy *b)
+/* Room and indexes are an advantage only for a replica that can also catch up. */
+static bool has_more_room(const struct ranked_copy *a, const struct ranked_copy *b)
 {
-    return b->lacks_aof && !a->lacks_aof && a->is_streaming;
+    return b->lacks_room && !a->lacks_room && a->is_streaming;
+}
+
+static bool has_better_indexes(const struct ranked_copy *a, const struct ranked_copy *b)
+{
+    return b->builds_indexes && !a->builds_indexes && a->is_streaming;
 }
 
 struct ranking rank_copies(const struct ranked_copy *a, const struct ranked_copy *b,
@@ -55,7 +60,8 @@ struct ranking rank_copies(const struct ranked_copy *a, const struct ranked_copy
     /* Each order is positive if `a` is better in that respect. */
     const int orders[RANK_EQUAL] = {
         [RANK_NOT_DECLINED] = compare_numbers(b->declined_at, a->declined_at),
-        [RANK_HAS_AOF] = has_better_disk(a, b) - has_better_disk(b, a),
+        [RANK_HAS_ROOM] = has_more_room(a, b) - has_more_room(b, a),
+        [RANK_HAS_INDEXES] = has_better_indexes(a, b) - has_better_indexes(b, a),
         [RANK_HAS_DATA] = first->exists - second->exists,
         [RANK_NOT_DIVERGED] = second->has_diverged - first->has_diverged,
         [RANK_NEWER] = position_compare(first, second),

@@ -34,10 +34,11 @@ int position_compare(const struct position *a, const struct position *b);
 /* One copy of a shard's data. A caller leaves what it does not know at zero in both copies. */
 struct ranked_copy {
     struct position position;
-    /* The next three are for a planned failover. The replica catches up before it takes over, so
+    /* The next four are for a planned failover. The replica catches up before it takes over, so
      * being able to serve matters more than its position. */
     unsigned declined_at; /* the last of the primary's disk alarms at which it was asked in vain */
-    bool lacks_aof;       /* its writers would wait for the disk */
+    bool lacks_room;      /* its writers would wait for the disk, or it would evict keys */
+    bool builds_indexes;  /* its queries would wait for a backfill */
     bool is_streaming;    /* it has its primary's stream, and so can catch up */
 
     bool is_primary;   /* choosing it spares the clients a failover */
@@ -49,7 +50,8 @@ struct ranked_copy {
 /* What can make one copy better than another. The first that differs decides. */
 enum rank_reason {
     RANK_NOT_DECLINED,
-    RANK_HAS_AOF,
+    RANK_HAS_ROOM,
+    RANK_HAS_INDEXES,
     RANK_HAS_DATA,
     RANK_NOT_DIVERGED,
     RANK_NEWER,

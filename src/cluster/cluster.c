@@ -264,6 +264,8 @@ static void on_facts(struct cluster *cluster, const struct cluster_event *event)
     bool is_news = was_eligible != election_is_eligible(cluster) ||
                    was_attached != position_is_attached(cluster) ||
                    before.link_is_up != cluster->facts.link_is_up ||
+                   before.lacks_memory != cluster->facts.lacks_memory ||
+                   before.builds_indexes != cluster->facts.builds_indexes ||
                    (!before.cannot_persist && cluster->facts.cannot_persist);
     if (is_news && peer_is_replica(cluster->me)) cluster->pong_to_voters = true;
     bool may_have_caught_up = cluster_lacks_successor(cluster) &&

@@ -73,6 +73,10 @@ static const struct {
         "has lost",
         "Promote the standby, or let it follow: run eir-cli --cluster standby status "
         HEALTH_ANY_ADDRESS },
+    [PROBLEM_LACKS_MEMORY] = { "lacks-memory", WEIGHT_WARNING,
+        "Replica %n has more data than its maxmemory allows",
+        "Raise its maxmemory to that of its primary. After a failover it would evict keys or "
+        "refuse writes" },
     [PROBLEM_NO_CLUSTER] = { "no-cluster", WEIGHT_CAUSE, "%t",
         "Form a cluster, or let this node join one" },
     [PROBLEM_REMOVED] = { "removed", WEIGHT_CAUSE, "Node %n was removed from the cluster",

@@ -18,6 +18,7 @@
 #define UNBOUNDED_MS  (((time_ms)1 << 8 * DURATION_SIZE) - 1)
 
 #define STANDBY_STOPPED "at the standby, its shard has stopped to keep its copy"
+#define LACKS_MEMORY    "it is a replica, and its maxmemory cannot hold its shard"
 
 static void put_duration(struct buffer *into, time_ms duration_ms)
 {
@@ -55,7 +56,9 @@ void health_report_write(const struct health_report *report, time_ms now_ms, str
     enum problem_kind kind =
         report->kind == PROBLEM_AOF_BEHIND ? PROBLEM_CANNOT_SAVE : report->kind;
     const char *text = kind == PROBLEM_STANDBY_STOPPED ? STANDBY_STOPPED : report->text;
-    if (kind == PROBLEM_STANDBY_STOPPED) kind = PROBLEM_REFUSES_WRITES;
+    if (kind == PROBLEM_LACKS_MEMORY) text = LACKS_MEMORY;
+    if (kind == PROBLEM_STANDBY_STOPPED || kind == PROBLEM_LACKS_MEMORY)
+        kind = PROBLEM_REFUSES_WRITES;
     ensure(kind < PROBLEM_REPORTED_COUNT);
     struct buffer body = { 0 };
     put_number(&body, kind | (report->cannot_save ? CANNOT_SAVE : 0), 1);
@@ -108,6 +111,8 @@ enum err health_report_read(struct bytes message, time_ms now_ms, struct health_
     if (kind == PROBLEM_CANNOT_SAVE && size > 0) report->kind = PROBLEM_AOF_BEHIND;
     if (kind == PROBLEM_REFUSES_WRITES && strcmp(report->text, STANDBY_STOPPED) == 0)
         report->kind = PROBLEM_STANDBY_STOPPED;
+    if (kind == PROBLEM_REFUSES_WRITES && strcmp(report->text, LACKS_MEMORY) == 0)
+        report->kind = PROBLEM_LACKS_MEMORY;
     if (cursor.left.size > 0) take_unacked(&cursor, &report->unacked, now_ms);
     return cursor_end(&cursor);
 }

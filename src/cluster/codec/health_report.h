@@ -55,6 +55,7 @@ enum problem_kind {
      * of a kind that it does not expect. */
     PROBLEM_AOF_BEHIND,
     PROBLEM_STANDBY_STOPPED, /* likewise, as PROBLEM_REFUSES_WRITES with a fixed text */
+    PROBLEM_LACKS_MEMORY,    /* likewise: a replica's maxmemory cannot hold its shard */
     PROBLEM_KIND_COUNT
 };
 

@@ -92,11 +92,12 @@ enum eir_flag {
     EIR_PROMISE = 1, /* this PONG is a promise not to vote against you for so long */
     EIR_ELIGIBLE = 2, /* a replica that has completed a sync and may take over */
     EIR_HARD = 4, /* this FAIL rests on hard evidence */
-    EIR_NO_DISK = 4, /* in other messages: the sender's AOF or snapshots would stop its writes */
+    EIR_NO_ROOM = 4, /* in other messages: the sender's disk or maxmemory would stop its writes */
     EIR_FORCED = 8,   /* this AUTH_REQUEST was ordered by an operator, or by its own primary */
     EIR_LINK_UP = 8,  /* in other messages: the replication link of this replica is open */
     EIR_STANDING = 16, /* an election of the sender runs: it may still win */
     EIR_AGAIN = 32,   /* this MEET is the node's own idea: it knows the receiver already */
+    EIR_BUILDS_INDEXES = 32, /* in other messages: queries would wait for this replica */
     EIR_BRIEF = 64,   /* this PING says little about others, and its PONG need not say more */
     EIR_IMPORTS = 128, /* a primary without slots that is importing its first one */
 };

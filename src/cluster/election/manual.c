@@ -317,13 +317,18 @@ static void handed_over(struct cluster *cluster, const char *failure)
 }
 
 /* A replica declines in silence if its disk fails too, so each alarm asks another one. Classic mode
- * ignores AOFs: it cannot ask another replica if the one that it prefers hangs. */
+ * cannot ask another replica if the one that it prefers hangs, so there room and indexes only
+ * decide between equal offsets. */
 static struct ranked_copy rank_as_heir(const struct cluster *cluster, const struct peer *peer)
 {
+    bool lacks_room = (peer->eir_flags & EIR_NO_ROOM) != 0;
+    bool builds_indexes = (peer->eir_flags & EIR_BUILDS_INDEXES) != 0;
     return (struct ranked_copy){
         .position = position_from_offset(peer->offset),
         .declined_at = peer->election.asked_at_alarm,
-        .lacks_aof = !cluster->mode->has_classic_voters && (peer->eir_flags & EIR_NO_DISK),
+        .lacks_room = !cluster->mode->has_classic_voters && lacks_room,
+        .builds_indexes = !cluster->mode->has_classic_voters && builds_indexes,
+        .priority = 2u * lacks_room + builds_indexes,
         .is_streaming = peer->offset > 0 && (peer->eir_flags & EIR_LINK_UP),
     };
 }
@@ -340,14 +345,14 @@ static struct peer *find_heir(const struct cluster *cluster, const struct peer *
     PEERS_EACH(cluster, peer) {
         if (peer->primary != cluster->me || !peer->is_eir || peer == except) continue;
         if (!replica_can_succeed(cluster, peer)) continue;
-        /* It would decline, and the writers would have paused for nothing. */
-        if (is_disk_only && (peer->eir_flags & EIR_NO_DISK)) continue;
+        /* It would decline or evict keys, and the writers would have paused for nothing. */
+        if (is_disk_only && (peer->eir_flags & EIR_NO_ROOM)) continue;
         /* It is not attached, unless its last header is older than the very first write. */
         bool has_acknowledged = cluster->facts.successor_offset > 0;
         if (peer->offset == 0 && cluster->facts.offset > 0 && !has_acknowledged) continue;
         struct ranked_copy copy = rank_as_heir(cluster, peer);
         struct ranking ranking = rank_copies(&copy, &best, RANK_FOR_ELECTION);
-        COVERAGE_MARK("heir-lacks-aof-base", heir != NULL && ranking.reason == RANK_HAS_AOF);
+        COVERAGE_MARK("heir-lacks-aof-base", heir != NULL && ranking.reason == RANK_HAS_ROOM);
         if (heir != NULL && !ranking.is_better) continue;
         heir = peer;
         best = copy;

@@ -65,7 +65,8 @@ void evidence_on_message(struct cluster *cluster, struct peer *peer,
     peer->has_heartbeats = message->eir.has_heartbeats;
     peer->has_indexes = message->eir.has_indexes;
     peer->release = message->eir.release;
-    unsigned kept = message->type == MESSAGE_FAIL ? EIR_NO_DISK : 0; /* it is EIR_HARD there */
+    unsigned kept = message->type == MESSAGE_FAIL ? EIR_NO_ROOM : 0; /* it is EIR_HARD there */
+    if (message->type == MESSAGE_MEET) kept = EIR_BUILDS_INDEXES;    /* it is EIR_AGAIN there */
     peer->eir_flags = (uint8_t)((message->eir.flags & ~kept) | (peer->eir_flags & kept));
     peer->cluster_id = message->eir.cluster_id;
     peer->incarnation = message->eir.incarnation;

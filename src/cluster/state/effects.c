@@ -151,8 +151,11 @@ struct cluster_message *message_start(const struct cluster *cluster, enum messag
     if (!IS_CLASSIC(cluster)) fill_eir_header(cluster, &message->eir);
     if (message->eir.is_present && cluster->facts.link_is_up && type != MESSAGE_AUTH_REQUEST)
         message->eir.flags |= EIR_LINK_UP;
-    if (message->eir.is_present && cluster->facts.cannot_persist && type != MESSAGE_FAIL)
-        message->eir.flags |= EIR_NO_DISK;
+    bool lacks_room = cluster->facts.cannot_persist || cluster->facts.lacks_memory;
+    if (message->eir.is_present && lacks_room && type != MESSAGE_FAIL)
+        message->eir.flags |= EIR_NO_ROOM;
+    if (message->eir.is_present && cluster->facts.builds_indexes && type != MESSAGE_MEET)
+        message->eir.flags |= EIR_BUILDS_INDEXES;
     return message;
 }
 

@@ -146,7 +146,9 @@ struct cluster_facts {
     /* As a primary this node could not persist writes: its AOF cannot be written or synced or has
      * no base yet, or a snapshot has failed. */
     bool cannot_persist;
-    bool cannot_save; /* the last save of nodes.conf has failed, so a promotion would hang */
+    bool lacks_memory;   /* replica: its maxmemory cannot hold the shard, unlike its primary's */
+    bool builds_indexes; /* replica: queries would wait for a backfill */
+    bool cannot_save;    /* the last save of nodes.conf has failed, so a promotion would hang */
     /* Incremented every 10 s while the node's disk fails or does not answer; otherwise 0. */
     unsigned disk_alarms;
     bool is_in_script; /* a script is running, so the replication offset may grow despite a pause */

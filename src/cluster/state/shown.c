@@ -61,11 +61,13 @@ bool position_has_failing_disk(const struct cluster *cluster)
 }
 
 /* A promotion needs the disk, and could hang there. The replica stays eligible all the same:
- * otherwise the voters would see no replica that is up to date, and wait for the node timeout. */
+ * otherwise the voters would see no replica that is up to date, and wait for the node timeout. A
+ * replica that would evict keys comes next to last. */
 uint32_t position_priority(const struct cluster *cluster)
 {
     bool is_failing = cluster->facts.cannot_persist || position_has_failing_disk(cluster);
-    return is_failing ? UINT32_MAX : cluster->options.replica_priority;
+    if (is_failing) return UINT32_MAX;
+    return cluster->facts.lacks_memory ? UINT32_MAX - 1 : cluster->options.replica_priority;
 }
 
 bool election_is_standing(const struct cluster *cluster)

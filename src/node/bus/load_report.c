@@ -11,6 +11,7 @@
 #include "engine/builtin/slot_samples.h"
 #include "keyspace/slot_memory.h"
 #include "node/bus/bus.h"
+#include "node/bus/peer_stats.h"
 #include "node/core/data.h"
 #include "node/core/state.h"
 #include "node/repl/follow.h"
@@ -49,6 +50,7 @@ struct load_report {
     uint64_t effort;
     uint64_t used_bytes;
     time_ms rest_until_ms;
+    bool lacks_memory; /* see load_lacks_memory */
 };
 
 uint64_t load_used_bytes(const struct node *node)
@@ -185,6 +187,30 @@ static void answer(struct node *node, struct load_report *report)
     memory_free(slot_bytes);
 }
 
+/* ---- a replica that is too small ---- */
+
+/* A cache fills any limit, so its data fit on a replica whose limit is at least the primary's, as
+ * in replica_fits. During a full sync a replica may hold two copies, which says nothing. */
+static void review_memory(struct node *node)
+{
+    uint64_t limit_bytes = (uint64_t)node->config->maxmemory_bytes, primary_bytes;
+    if (node->cluster == NULL || node_is_loading(node) || node->follow->incoming != NULL) return;
+    node->load_report->lacks_memory = limit_bytes > 0 && load_used_bytes(node) > limit_bytes &&
+                                      peer_stats_ask_primary_limit(node, &primary_bytes) &&
+                                      (primary_bytes == 0 || primary_bytes > limit_bytes);
+}
+
+bool load_lacks_memory(const struct node *node)
+{
+    return node->load_report->lacks_memory && follows_member(node);
+}
+
+static void load_report_add_facts(const struct node *node, struct cluster_facts *facts,
+                                  const struct cluster_facts *told)
+{
+    facts->lacks_memory = load_lacks_memory(node);
+}
+
 /* ---- the service ---- */
 
 static void load_report_take_effect(struct node *node, const struct cluster_effect *effect)
@@ -231,6 +257,8 @@ const struct service load_report_service = {
     SERVICE_FIELD(load_report),
     .destroy = load_report_destroy,
     .turn[PHASE_AFTER_CLIENTS] = load_report_turn,
+    .turn[PHASE_CRON] = review_memory,
+    .add_facts = load_report_add_facts,
     .deadline = load_report_deadline,
     .role_changed = load_report_role_changed,
     .take_effect = load_report_take_effect,

@@ -2,7 +2,8 @@
  *
  * The members' reports to the planner cannot be used instead: they exist only in consensus mode,
  * and make a node measure its keys. This exchange uses the bus links but bypasses the cluster core,
- * so it affects neither failure detection nor any other decision.
+ * so it does not affect failure detection. A replica that is above its maxmemory also uses it, to
+ * learn its primary's limit.
  *
  * Asking one node costs two system calls and a turn. So each round asks a fixed number of nodes,
  * those with the oldest statistics. A large cluster thus costs no more than a small one, but its
@@ -53,6 +54,11 @@ struct peer_table {
     bool is_round_due;
     time_ms round_ms, first_round_ms;
     struct peer_events events;
+    struct {
+        struct node_id id; /* the primary that has told `maxmemory_bytes`; none before that */
+        uint64_t maxmemory_bytes;
+        time_ms asked_ms;
+    } primary;
 };
 
 /* Returns the index of the peer at the other end of a bus link, or -1. */
@@ -198,6 +204,28 @@ const struct peer_events *peer_stats_events(struct node *node)
     return &table->events;
 }
 
+bool peer_stats_ask_primary_limit(struct node *node, uint64_t *maxmemory_bytes)
+{
+    struct peer_table *table = node->peer_table;
+    ptrdiff_t primary = cluster_peer_primary(node->cluster, 0);
+    if (primary < 0) return false;
+    if (node->clock.now_ms - table->primary.asked_ms > STALE_MS) {
+        table->primary.asked_ms = node->clock.now_ms;
+        for (uint32_t place = 0; place < node->links.count; place++) {
+            struct link *link = node->links.items[place];
+            if (!may_ask(node, link) || find_peer(node, link) != primary) continue;
+            /* Ask for no events, unless the status page would take the answer for a whole one. */
+            const struct row *row = find_row(node, table, primary);
+            struct stats_question question = { row != NULL ? row->known_event_id : UINT64_MAX };
+            struct buffer message = { 0 };
+            stats_write_question(&question, &message);
+            send_message(node, link, &message);
+        }
+    }
+    *maxmemory_bytes = table->primary.maxmemory_bytes;
+    return node_id_equal(&table->primary.id, cluster_peer_id(node->cluster, (size_t)primary));
+}
+
 /* ---- receiving ---- */
 
 static void answer(struct node *node, struct link *link, const struct stats_question *question)
@@ -227,7 +255,12 @@ void peer_stats_receive(struct node *node, struct link *link, struct bytes messa
     struct row *row = find_row(node, node->peer_table, index);
     struct node_stats stats;
     struct bytes events;
-    if (row == NULL || !may_ask(node, link) || stats_read_answer(message, &stats, &events)) return;
+    if (!may_ask(node, link) || stats_read_answer(message, &stats, &events)) return;
+    if (index == cluster_peer_primary(node->cluster, 0)) {
+        node->peer_table->primary.id = *cluster_peer_id(node->cluster, (size_t)index);
+        node->peer_table->primary.maxmemory_bytes = stats.maxmemory_bytes;
+    }
+    if (row == NULL) return;
     peer_events_merge(&node->peer_table->events, &row->id, events, &row->known_event_id);
     buffer_clear(&row->indexes);
     buffer_append(&row->indexes, stats.indexes);

@@ -29,6 +29,10 @@ struct peer_stats peer_stats_find(const struct node *node, size_t index);
  * turn. */
 const struct peer_events *peer_stats_events(struct node *node);
 
+/* Gives the maxmemory that this replica's primary has last told, and asks anew if that is old.
+ * Returns false until the primary has answered. */
+bool peer_stats_ask_primary_limit(struct node *node, uint64_t *maxmemory_bytes);
+
 /* Takes a bus message of a type that the cluster core does not know. */
 void peer_stats_receive(struct node *node, struct link *link, struct bytes message);
 

@@ -276,10 +276,23 @@ static time_ms fetch_deadline(const struct node *node)
     return is_due ? node->clock.now_ms + 1 : TIME_NEVER;
 }
 
+/* A backfill over fewer keys ends too soon to be worth telling the other nodes. */
+#define LONG_BACKFILL_KEYS 1000
+
+static bool has_long_backfill(const struct node *node)
+{
+    if (catalog_lag(node->catalog).backfill_count == 0) return false;
+    size_t key_count = 0;
+    for (uint32_t db = 0; db < keyspace_database_count(node->keyspace); db++)
+        key_count += keyspace_count(node->keyspace, db);
+    return key_count >= LONG_BACKFILL_KEYS;
+}
+
 static void fetch_add_facts(const struct node *node, struct cluster_facts *facts,
                             const struct cluster_facts *told)
 {
     facts->has_indexes = indexes_exist(node);
+    facts->builds_indexes = node_is_replica(node) && has_long_backfill(node);
 }
 
 static void fetch_destroy(struct node *node)

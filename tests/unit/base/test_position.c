@@ -7,8 +7,8 @@
 
 /* The copy's offset, or - if it has no position. Then: h of a later history, r of a history after
  * a restart, w with an epoch that its files did not record, V of Valkey, u not attached,
- * d diverged, x declined, f without AOF, s streaming, p primary, e eligible, l with a later
- * priority, z with a higher id. */
+ * d diverged, x declined, f without room, b builds indexes, s streaming, p primary, e eligible,
+ * l with a later priority, z with a higher id. */
 static struct ranked_copy copy_of(const char *word)
 {
 #define HAS(letter) (strchr(word, letter) != NULL)
@@ -21,7 +21,8 @@ static struct ranked_copy copy_of(const char *word)
                       .history_id = { (char)(HAS('h') + 2 * HAS('r')) },
                       .offset = HAS('-') ? 99 : strtoull(word, NULL, 10) },
         .declined_at = HAS('x'),
-        .lacks_aof = HAS('f'),
+        .lacks_room = HAS('f'),
+        .builds_indexes = HAS('b'),
         .is_streaming = HAS('s'),
         .is_primary = HAS('p'),
         .is_eligible = HAS('e'),
@@ -38,7 +39,10 @@ static const struct {
 } cases[] = {
     /* clang-format off */
     { "5f",  "7xs", RANK_NOT_DECLINED },
-    { "5s",  "7fs", RANK_HAS_AOF },
+    { "5s",  "7fs", RANK_HAS_ROOM },
+    { "5bs", "7fs", RANK_HAS_ROOM },
+    { "5s",  "7bs", RANK_HAS_INDEXES },
+    { "7bs", "5",   RANK_NEWER },
     { "7fs", "5",   RANK_NEWER },
     { "0d",  "-p",  RANK_HAS_DATA, RANK_FOR_OPERATOR },
     { "0V",  "-p",  RANK_HAS_DATA, RANK_FOR_OPERATOR },
