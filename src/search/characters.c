@@ -124,6 +124,23 @@ enum character_class characters_class_of(int32_t point)
     }
 }
 
+bool characters_begin_with_pause(struct bytes text)
+{
+    int32_t point;
+    read_point(text, &point);
+    switch (point) {
+    case U'、':
+    case U'。':
+    case U'，':
+    case U'；':
+    case U'！':
+    case U'？':
+    case U'､':
+    case U'｡': return true;
+    default: return false;
+    }
+}
+
 bool characters_is_half_of_flag(int32_t point)
 {
     return is_between(point, 0x1f1e6, 0x1f1ff);

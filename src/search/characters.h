@@ -38,6 +38,9 @@ enum character_class characters_class_of(int32_t point);
 bool characters_is_half_of_flag(int32_t point); /* a regional indicator */
 void characters_append_point(int32_t point, struct buffer *into);
 
+/* Whether a text that is not empty begins with a wide comma, full stop or the like. Such a sign has
+ * its space built in, so nobody types one behind it. */
+bool characters_begin_with_pause(struct bytes text);
 /* Whether a text begins with a CHARACTER_UNSPACED or a CHARACTER_EMOJI. */
 bool characters_begin_unspaced(struct bytes text);
 

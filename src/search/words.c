@@ -407,7 +407,9 @@ static bool take_any_word(struct word_cutter *cutter, struct word *word)
         take_character(cutter, class == CHARACTER_UNSPACED, word);
     } else {
         if (cutter->point_at < cutter->sequence.count) take_point(cutter);
-        cutter->is_joined &= class != CHARACTER_SPACE;
+        cutter->is_joined &=
+            class != CHARACTER_SPACE &&
+            !characters_begin_with_pause(bytes_from(cutter->source, cutter->sequence_start));
         if (!continues_run(class)) cutter->run_point = 0;
     }
     return word->text.size > 0;

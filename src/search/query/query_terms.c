@@ -123,10 +123,6 @@ static bool is_followed(const struct term_cutter *words, const struct word *word
     if (words->term->takes_any_word &&
         (word->kind != WORD_SPACED || words->next.kind != WORD_SPACED))
         return false;
-    /* Such a script has no space behind a comma either. */
-    if (word->kind != WORD_SPACED && words->next.kind != WORD_SPACED &&
-        words->next.start > word->end)
-        return false;
     return words->next.is_joined;
 }
 
@@ -161,7 +157,7 @@ static struct query_node *single_word(struct term_cutter *words, const struct wo
     const struct text_term *term = words->term;
     enum term_match match = match_of(words, word);
     bool is_quoted = term->form == TERM_QUOTED, is_typed = term->form == TERM_PARAMETER;
-    bool is_whole = match == MATCH_EXACT || (match == MATCH_FUZZY && is_typed);
+    bool is_whole = match == MATCH_EXACT || (is_typed && (match == MATCH_FUZZY || words->has_next));
     if (word->is_stop_word && is_whole && !is_quoted && !term->scope.is_named) return NULL;
 
     struct query_node *node = word_node(parser, term, word->text, match);
@@ -306,7 +302,8 @@ static bool is_conjunction(const struct query_parser *parser, const struct text_
     struct lexer ahead = parser->lexer;
     return term->form == TERM_BARE && term->match == MATCH_EXACT && !term->scope.is_named &&
            bytes_equal(term->text, BYTES("AND")) && term->offset > 0 &&
-           lexer_skip(&ahead) != LEXER_END && lexer_peek(&ahead, 0) != ')';
+           ahead.text.data[term->offset - 1] == ' ' && lexer_skip(&ahead) != LEXER_END &&
+           lexer_peek(&ahead, 0) != ')';
 }
 
 struct query_node *query_parse_term(struct query_parser *parser)

@@ -108,7 +108,7 @@ class Meaning(eirtest.TestCase):
         self.client.call(*CREATE[:2], "STOPWORDS", 0, *CREATE[2:])
         self.fill({"1": ("t", "fox", "g", "x"), "2": ("t", "fox and hen", "g", "x")})
         for query, keys in (("(@t:(fox) AND @g:{x})", "12"), ("fox and @g:{x}", "2"), ("AND", "2"),
-                            ("fox AND", "2"), ("@t:(fox AND fox)", "2")):
+                            ("fox AND", "2"), ("fox -AND @g:{x}", "1"), ("@t:(fox AND fox)", "2")):
             self.assertEqual(self.found(query, "DIALECT", 2), keys, query)
 
     def test_the_configured_dialect_holds_for_aggregations_too(self):

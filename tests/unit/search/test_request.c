@@ -212,6 +212,7 @@ static const char *const typed[][3] = {
     { "$q*", "lord of th", "and(lord,th..)" },
     { "$q*", "lord of the ", "and(lord,maybe(the..))" },
     { "$q*", "of the", "the.." },
+    { "*$q", "the lord", "lord" },
     { "@t:$q*", "lord the", "and(t:lord,t:the..)" },
     { "\"$q\" \"$p\"", "to be\\_x", "and(phrase(to,be,_x),p)" },
     { "x @t:\"$q\"", "", "and(x,none)" },
@@ -225,7 +226,7 @@ static const char *const typed[][3] = {
     { "x $q=>{$operator: or}", "of the", "x" },
     { "$q=>{$operator: and; $slop: 1}", "x y", "and1(x,y)" },
     { "$q", "東京都 京", "and(phrase(東京,京都),京)" },
-    { "$q", "北京，上海、x-y", "and(北京,phrase(上海,x,y))" },
+    { "$q", "北京，上海、x-y", "and(北京,上海,phrase(x,y))" },
     { "%$q%", "東京都", "phrase(東京,京都)" },
     { "$q=>{$operator: or}", "x東京都", "or(x,東京,京都)" },
 };

@@ -139,7 +139,7 @@ async function redisOm() {
     for (const [n, name] of DRINKS.entries())
       await drinks.save(String(n), { name, parts: name.split(", "), price: 9 - n, isHot: n !== 3 });
     await drinks.createIndex();
-    assert.deepEqual(await ids(where("name").matches("coffees")), [3, 4]);
+    assert.deepEqual(await ids(where("name").matches("coffees")), [4, 3]); // the shorter text first
     assert.deepEqual(await ids(where("name").matchesExactly("milk sugar")), [2]);
     assert.deepEqual(await ids(where("parts").contains("tea").and("price").lt(9)), [1, 2]);
     assert.deepEqual(await ids(where("isHot").is.false().or("parts").contains("honey")), [3, 5]);
