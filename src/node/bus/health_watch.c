@@ -18,7 +18,7 @@
 #include "node/auth/admission.h"
 #include "node/auth/secret.h"
 #include "node/bus/analyzers.h"
-#include "node/bus/load_report.h"
+#include "node/bus/bus.h"
 #include "node/bus/metadata_file.h"
 #include "node/bus/nodes_conf.h"
 #include "node/bus/replica_acks.h"
@@ -89,7 +89,7 @@ static void find_own_report(const struct node *node, struct health_report *repor
         report->kind = PROBLEM_STANDBY_STOPPED;
     } else if (aof_print_lag(node, report->text, sizeof(report->text))) {
         report->kind = PROBLEM_AOF_BEHIND;
-    } else if (load_lacks_memory(node)) {
+    } else if (node->bus->facts.lacks_memory) {
         report->kind = PROBLEM_LACKS_MEMORY;
     }
     if (text != NULL) (void)snprintf(report->text, sizeof(report->text), "%s", text);

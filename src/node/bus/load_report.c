@@ -50,7 +50,7 @@ struct load_report {
     uint64_t effort;
     uint64_t used_bytes;
     time_ms rest_until_ms;
-    bool lacks_memory; /* see load_lacks_memory */
+    bool lacks_memory; /* see review_memory */
 };
 
 uint64_t load_used_bytes(const struct node *node)
@@ -200,15 +200,10 @@ static void review_memory(struct node *node)
                                       (primary_bytes == 0 || primary_bytes > limit_bytes);
 }
 
-bool load_lacks_memory(const struct node *node)
-{
-    return node->load_report->lacks_memory && follows_member(node);
-}
-
 static void load_report_add_facts(const struct node *node, struct cluster_facts *facts,
                                   const struct cluster_facts *told)
 {
-    facts->lacks_memory = load_lacks_memory(node);
+    facts->lacks_memory = node->load_report->lacks_memory && follows_member(node);
 }
 
 /* ---- the service ---- */

@@ -8,8 +8,6 @@ struct node;
 
 /* The memory that counts against the limit, and the limit up to which the planner fills a node. */
 uint64_t load_used_bytes(const struct node *node);
-/* Whether this is a replica whose maxmemory cannot hold its shard, and is below its primary's. */
-bool load_lacks_memory(const struct node *node);
 uint64_t load_limit_bytes(const struct node *node);
 /* That limit for a node without maxmemory. There is none if the machine's size is unknown. */
 uint64_t load_machine_limit_bytes(const struct node *node);
