@@ -11,7 +11,8 @@ void *sb_stemmer_new(const char *name, const char *encoding);
 
 static int is_named_by(const char *variable, const char *name)
 {
-    return getenv(variable) != NULL && strcmp(getenv(variable), name) == 0;
+    const char *value = getenv(variable);
+    return value != NULL && strcmp(value, name) == 0;
 }
 
 const char **sb_stemmer_list(void)
