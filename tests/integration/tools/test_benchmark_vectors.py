@@ -87,8 +87,10 @@ class Vectors(eirtest.TestCase):
     @unittest.skipUnless(shutil.which("g++") and os.path.isdir("/usr/include/hnswlib"),
                          "needs g++ and libhnswlib-dev")
     def test_hnswlib_is_the_baseline(self):
-        rows = self.rows("-t", "queries", "--metric", "cosine",
-                         "--compare", os.path.join(eirtest.ROOT, "tools", "hnswlib-server"))
+        program = self.folder / "hnswlib-server"
+        subprocess.run([os.path.join(eirtest.ROOT, "tools", program.name), "--compile", program],
+                       check=True)
+        rows = self.rows("-t", "queries", "--metric", "cosine", "--compare", program)
         theirs = {row["name"]: row for row in rows if row["server"] == "hnswlib-server"}
         ours = {row["name"]: row for row in rows if row["server"] != "hnswlib-server"}
         self.assertGreater(theirs["point"]["recall"], 0.99)
