@@ -119,6 +119,32 @@ static bool has_same_fields(const struct search_definition *a, const struct sear
     return true;
 }
 
+/* LangGraph's RedisStore finds, overwrites and deletes an item by the words of its namespace, which
+ * it declares as TEXT. Folding those would give one user the items of another. Its users cannot
+ * change the definition, so it is known by its fields. */
+static bool is_langgraph_store(const struct search_definition *definition)
+{
+    static const struct {
+        const char *path;
+        enum search_field_type type;
+    } marks[] = { { "$.prefix", FIELD_TEXT },
+                  { "$.key", FIELD_TAG },
+                  { "$.created_at", FIELD_NUMERIC },
+                  { "$.updated_at", FIELD_NUMERIC } };
+    size_t mark_count = sizeof(marks) / sizeof(marks[0]), text_count = 0;
+    unsigned found = 0;
+    for (size_t i = 0; i < definition->field_count; i++) {
+        const struct search_field *field = &definition->fields[i];
+        text_count += field->type == FIELD_TEXT;
+        for (size_t mark = 0; mark < mark_count; mark++) {
+            if (field->type == marks[mark].type &&
+                bytes_equal(field->identifier, bytes_text(marks[mark].path)))
+                found |= 1u << mark;
+        }
+    }
+    return definition->is_json && text_count == 1 && found == (1u << mark_count) - 1;
+}
+
 static struct search_definition *create_from(const struct search_definition *draft,
                                              struct search_error *error)
 {
@@ -135,6 +161,7 @@ static struct search_definition *create_from(const struct search_definition *dra
     }
     definition->score_path = option_path_create(definition, definition->score_field);
     definition->language_path = option_path_create(definition, definition->language_field);
+    definition->words.has_names = is_langgraph_store(definition);
     definition->language = words_language_create(&definition->words);
     return definition;
 }

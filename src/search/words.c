@@ -31,7 +31,7 @@ struct search_language {
     struct search_language *next; /* owned; those that words_language_for_stems has made */
     struct buffer stem;           /* the latest, if it has lost accents */
     uint32_t stemmed_size_min;
-    bool keeps_accents, is_turkish;
+    bool keeps_accents, has_names, is_turkish;
     uint8_t classes[256];     /* enum byte_class */
     struct bytes *stop_words; /* owned; sorted, and their texts lie in `stop_texts` */
     size_t stop_word_count;
@@ -124,13 +124,17 @@ struct search_language *words_language_create(const struct language_options *opt
     struct search_language *language = memory_alloc_zero(sizeof(*language));
     language->name = options->name;
     language->stemmed_size_min = options->stemmed_size_min;
-    for (unsigned byte = 0; byte < 256; byte++)
-        language->classes[byte] = (uint8_t)class_of((char)byte, options->punctuation);
+    for (unsigned byte = 0; byte < 256; byte++) {
+        enum byte_class class = class_of((char)byte, options->punctuation);
+        language->classes[byte] = options->has_names && class < BYTE_SPACE ? BYTE_PLAIN : class;
+    }
     language->keeps_accents = options->keeps_accents;
+    language->has_names = options->has_names;
     language->is_turkish = strcmp(options->name, "turkish") == 0;
     if (language->is_turkish && language->classes['I'] == BYTE_UPPER)
         language->classes['I'] = BYTE_WIDE;
 
+    if (options->has_names) return language;
     if (options->has_stop_words)
         set_stop_words(language, options->stop_words, options->stop_word_count);
     else
@@ -157,7 +161,8 @@ struct search_language *words_language_for_stems(struct search_language *languag
             &(struct language_options){ .name = name,
                                         .has_stop_words = true,
                                         .stemmed_size_min = language->stemmed_size_min,
-                                        .keeps_accents = language->keeps_accents });
+                                        .keeps_accents = language->keeps_accents,
+                                        .has_names = language->has_names });
     }
     return language;
 }
@@ -165,6 +170,11 @@ struct search_language *words_language_for_stems(struct search_language *languag
 bool words_is_separator(const struct search_language *language, char byte)
 {
     return language->classes[(uint8_t)byte] >= BYTE_SPACE;
+}
+
+bool words_are_names(const struct search_language *language)
+{
+    return language->has_names;
 }
 
 bool words_is_stop_word(const struct search_language *language, struct bytes word)
@@ -193,6 +203,7 @@ static struct bytes stem_of(struct search_language *language, struct bytes word)
 
 struct bytes words_stem(struct search_language *language, struct bytes word)
 {
+    if (language->has_names) return word;
     struct bytes stem = stem_of(language, word);
     size_t at = 0;
     while (at < stem.size && (uint8_t)stem.data[at] < 0x80) at++;
@@ -435,6 +446,10 @@ bool word_cutter_next(struct word_cutter *cutter, struct word *word)
 void words_append_folded(const struct search_language *language, struct bytes text,
                          struct buffer *into)
 {
+    if (language->has_names) {
+        buffer_append(into, text);
+        return;
+    }
     size_t start = into->size;
     characters_append_folded(text, language->is_turkish, into);
     if (!language->keeps_accents) characters_strip_accents(into, start);

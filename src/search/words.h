@@ -21,6 +21,9 @@ struct language_options {
     struct bytes punctuation; /* the ASCII punctuation that separates words; empty: all but `_` */
     uint32_t stemmed_size_min;
     bool keeps_accents;
+    /* The texts are names, not prose. Only ASCII's separators cut them, and their words are
+     * compared byte by byte, without stems or stop words. */
+    bool has_names;
 };
 
 /* Returns the name of a language that has a stemmer, in lower case and static storage, or NULL. */
@@ -98,6 +101,7 @@ void words_append_folded(const struct search_language *language, struct bytes te
                          struct buffer *into);
 /* Whether this byte is ASCII and separates words. */
 bool words_is_separator(const struct search_language *language, char byte);
+bool words_are_names(const struct search_language *language); /* see `has_names` */
 /* Takes a folded word. */
 bool words_is_stop_word(const struct search_language *language, struct bytes word);
 

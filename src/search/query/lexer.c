@@ -52,6 +52,7 @@ static size_t wide_space_size(const struct lexer *lexer, size_t ahead)
     /* Unicode has spaces only behind these first bytes. */
     int byte = lexer_peek(lexer, ahead);
     if (byte != 0xc2 && (byte < 0xe1 || byte > 0xe3)) return 0;
+    if (lexer->language != NULL && words_are_names(lexer->language)) return 0;
     struct combining_sequence sequence;
     size_t size =
         characters_take_sequence(bytes_from(lexer->text, lexer->at + ahead), false, &sequence);

@@ -135,6 +135,22 @@ class Words(eirtest.TestCase):
         self.assertEqual([find(self.client, query) for query in ("cote", "CÔTE", "côté", "co*")],
                          [["cote"], ["côte"], ["co\u0302té"], ["cote"]])
 
+    def test_the_namespaces_of_langgraph_are_not_folded_also_after_a_reload(self):
+        names = ["rené", "rene", "Rene", "田中太郎", "田中", "jones", "jone", "will", "ﬁn", "fin",
+                 "田中\u3000太郎"]
+        self.client.call("FT.CREATE", "i", *"""ON JSON SCHEMA $.prefix AS prefix TEXT $.key AS key
+            TAG $.created_at AS created_at NUMERIC $.updated_at AS updated_at NUMERIC""".split())
+        for name in names:
+            self.client.call("JSON.SET", name, "$", '{"prefix": "users.%s"}' % name)
+        for _ in range(2):
+            for name in names:
+                self.assertEqual(find(self.client, "@prefix:(users %s)" % name), [name])
+                self.assertEqual(find(self.client, name, "LANGUAGE", "french"), [name])
+            self.assertEqual(find(self.client, "@prefix:Ren*"), ["Rene"])
+            self.client.call("DEBUG", "RELOAD")
+        self.client.call("FT.ALTER", "i", "SCHEMA", "ADD", "$.body", "TEXT")
+        self.assertCountEqual(find(self.client, "rene"), names[:3])
+
     def test_a_tag_is_composed_but_keeps_its_accents(self):
         self.fill("SCHEMA t TAG t AS exact TAG CASESENSITIVE", ["É", "E\u0301", "e"])
         self.assertEqual(find(self.client, "@t:{é}"), ["E\u0301", "É"])

@@ -91,6 +91,18 @@ async function langgraphStore() {
   await store.delete(menu, "drink-0");
   assert.equal(await store.get(menu, "drink-0"), null);
   assert.deepEqual(await keys(["home"]), ["drink-0"]);
+
+  // As words of prose, these names would match each other.
+  const users = ["rené", "rene", "Rene", "田中太郎", "田中", "김민준", "김민", "jones", "jone", "will"];
+  for (const user of users) {
+    assert.equal(await store.get(["users", user], "profile"), null);
+    await store.put(["users", user], "profile", { text: "tea", user });
+    await store.put([user], "note", { text: "tea", user });
+  }
+  for (const user of users)
+    assert.equal((await store.get(["users", user], "profile")).value.user, user);
+  const notes = await store.search(["田中太郎"], { query: "tea", limit: 50 });
+  assert.deepEqual(new Set(notes.map((item) => item.value.user)), new Set(["田中太郎"]));
 }
 
 async function mem0(provider, address) {
