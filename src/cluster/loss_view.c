@@ -1,6 +1,7 @@
 /* The losses of data to show to an operator. */
 #include "cluster/loss_view.h"
 
+#include "cluster/group/group.h"
 #include "cluster/state/internal.h"
 
 size_t cluster_loss_count(const struct cluster *cluster)
@@ -24,4 +25,14 @@ const struct loss_record *cluster_loss_at(const struct cluster *cluster, size_t 
 const struct loss_records *cluster_all_losses(const struct cluster *cluster)
 {
     return &cluster->losses.records;
+}
+
+bool cluster_loss_awaits_me(const struct cluster *cluster, const struct loss_record *record)
+{
+    return losses_awaits(record, &cluster->me->id);
+}
+
+bool cluster_accepts_loss(const struct cluster *cluster)
+{
+    return group_loss_policy(cluster) == LOSS_YES;
 }

@@ -13,5 +13,9 @@ size_t cluster_loss_count(const struct cluster *cluster);
 const struct loss_record *cluster_loss_at(const struct cluster *cluster, size_t index);
 /* Returns all records, even old and acknowledged ones; borrowed likewise. */
 const struct loss_records *cluster_all_losses(const struct cluster *cluster);
+/* Whether the record names this node, which has not synced since. */
+bool cluster_loss_awaits_me(const struct cluster *cluster, const struct loss_record *record);
+/* Whether cluster-accept-loss is yes. */
+bool cluster_accepts_loss(const struct cluster *cluster);
 
 #endif

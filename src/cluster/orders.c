@@ -472,6 +472,12 @@ static void order_note_copied(struct cluster *cluster, const struct cluster_orde
     losses_on_copied(cluster, order->since_wall_ms);
 }
 
+static void order_note_rollback(struct cluster *cluster, const struct cluster_order *order,
+                                struct cluster_answer *answer)
+{
+    losses_record_rollback(cluster, order->offset);
+}
+
 static void (*const handlers[])(struct cluster *, const struct cluster_order *,
                                 struct cluster_answer *) = {
     [ORDER_MEET] = order_meet,
@@ -503,6 +509,7 @@ static void (*const handlers[])(struct cluster *, const struct cluster_order *,
     [ORDER_SET_IN_SYNC] = group_on_in_sync_order,
     [ORDER_ACKNOWLEDGE_LOSS] = order_acknowledge_loss,
     [ORDER_NOTE_COPIED] = order_note_copied,
+    [ORDER_NOTE_ROLLBACK] = order_note_rollback,
     [ORDER_RECOVER] = order_recover,
     [ORDER_LIFT_MINIMUM] = order_for_planner,
 };

@@ -17,6 +17,7 @@
 #include "node/node.h"
 #include "node/reconcile.h"
 #include "node/repl/follow.h"
+#include "node/repl/last_write.h"
 #include "node/repl/replication.h"
 #include "node/repl/stream_errors.h"
 #include "node/snapshot/snapshots.h"
@@ -157,7 +158,11 @@ static enum err finish(struct node *node, const struct snapshot_lineage *lineage
     if (err) return err;
     /* What was loaded counts neither towards a save point, nor as a write that a crash can lose. */
     node->snapshots->dirty_saved = keyspace_dirty(node->keyspace);
-    if (lineage != NULL && lineage->is_known) follow_take_lineage(node, lineage);
+    if (lineage != NULL && lineage->is_known) {
+        bool is_of_aof = load->aof != NULL && load->aof->has_data;
+        follow_take_lineage(node, lineage);
+        last_write_loaded(node, lineage, is_of_aof ? &load->aof->replay.summary : NULL);
+    }
     if (load->aof != NULL && load->aof->has_data && load->aof->replay.skipped_writes > 0)
         stream_errors_note_incomplete_load(node);
     err = load->aof != NULL ? aof_load_finish(load->aof, node) : ERR_NONE;

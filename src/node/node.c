@@ -59,11 +59,14 @@
 #include "node/proxy/proxy.h"
 #include "node/relay/relay.h"
 #include "node/repl/cutover.h"
+#include "node/repl/discard.h"
 #include "node/repl/failover.h"
 #include "node/repl/follow.h"
 #include "node/repl/full_sync.h"
 #include "node/repl/lag.h"
+#include "node/repl/last_write.h"
 #include "node/repl/module_types.h"
+#include "node/repl/removed.h"
 #include "node/repl/replication.h"
 #include "node/repl/rows_replication.h"
 #include "node/repl/stream_errors.h"
@@ -161,6 +164,9 @@ static const struct service *const services[] = {
     &nodes_conf_service,
     &metadata_file_service,
     &set_aside_service,
+    &discard_service,
+    &last_write_service,
+    &removed_service,
     &pending_orders_service,
     &voters_service,
     &health_watch_service,

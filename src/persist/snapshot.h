@@ -43,6 +43,16 @@ struct snapshot_lineage {
     int64_t db; /* selected in the stream */
     struct data_epoch epoch; /* the field eir-epoch, which stands whether `is_known` or not */
     bool is_of_redis; /* Redis wrote the file, or the history that it is of: the field eir-redis */
+    /* eir-last-write: later bytes of the stream have no write of a client. 0: not told. */
+    int64_t written_offset;
+};
+
+/* The field eir-fork, "ID OFFSET DB": where the writer's history has left its former one. */
+struct snapshot_fork {
+    bool is_known;
+    char id[SNAPSHOT_ID_SIZE];
+    int64_t offset; /* of the last byte under that id */
+    int db;         /* selected there; -1: the next write selects one */
 };
 
 /* One range of slots of an unfinished import. A list of them is handed around as bytes, in which
@@ -82,6 +92,7 @@ struct snapshot_options {
     time_ms wall_ms;
     uint64_t memory_used;
     struct snapshot_lineage lineage;
+    struct snapshot_fork fork;
     struct restore_mark restore_mark;
     const uint8_t *slots;          /* a bit for each slot whose keys are written; NULL: all */
     struct bytes imports;          /* of struct snapshot_import */
@@ -191,6 +202,7 @@ static inline void snapshot_losses_add(struct snapshot_losses *sum,
 
 struct snapshot_result {
     struct snapshot_lineage lineage;
+    struct snapshot_fork fork;
     struct restore_mark restore_mark;
     struct database_set pinned; /* of the databases that have keys in the file */
     int version; /* also if it is refused */

@@ -85,6 +85,15 @@ static void put_imports(struct rdb_writer *out, struct bytes imports)
     }
 }
 
+static void put_fork(struct rdb_writer *out, const struct snapshot_fork *fork)
+{
+    struct buffer text = { 0 };
+    buffer_printf(&text, "%.*s %lld %d", SNAPSHOT_ID_SIZE, fork->id, (long long)fork->offset,
+                  fork->db);
+    put_field(out, "eir-fork", buffer_bytes(&text));
+    buffer_fini(&text);
+}
+
 static void put_header(struct rdb_writer *out, const struct snapshot_options *options)
 {
     const struct snapshot_lineage *lineage = &options->lineage;
@@ -106,6 +115,9 @@ static void put_header(struct rdb_writer *out, const struct snapshot_options *op
     if (data_epoch_is_known(&lineage->epoch))
         put_field(out, "eir-epoch", data_epoch_print(&lineage->epoch, epoch));
     if (lineage->is_of_redis) put_field_integer(out, "eir-redis", 1);
+    if (lineage->written_offset > 0)
+        put_field_integer(out, "eir-last-write", lineage->written_offset);
+    if (options->fork.is_known) put_fork(out, &options->fork);
     char mark[RESTORE_MARK_TEXT_MAX];
     if (options->restore_mark.stage != RESTORE_NONE)
         put_field(out, "eir-restore", bytes_text(restore_mark_print(&options->restore_mark, mark)));

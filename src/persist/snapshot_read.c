@@ -306,6 +306,23 @@ static void take_index(struct snapshot_reader *reader, const struct rdb_cursor *
                 (struct snapshot_sighting){ .sight = SNAPSHOT_SEES_INDEX, .value = text });
 }
 
+/* A form of a later release counts as unknown. */
+static struct snapshot_fork parse_fork(struct bytes text)
+{
+    struct snapshot_fork fork = { .is_known = false };
+    if (bytes_index_of(text, ' ') != SNAPSHOT_ID_SIZE) return fork;
+    struct bytes numbers = bytes_from(text, SNAPSHOT_ID_SIZE + 1);
+    ptrdiff_t blank = bytes_index_of(numbers, ' ');
+    int64_t offset, db;
+    if (blank < 0 || !number_parse(bytes_of(numbers.data, (size_t)blank), &offset) ||
+        !number_parse(bytes_from(numbers, (size_t)blank + 1), &db))
+        return fork;
+    if (offset < 0 || offset == INT64_MAX || db < -1 || db > INT32_MAX) return fork;
+    fork = (struct snapshot_fork){ .is_known = true, .offset = offset, .db = (int)db };
+    memcpy(fork.id, text.data, SNAPSHOT_ID_SIZE);
+    return fork;
+}
+
 /* Names that we do not know mean nothing to us; those with "%" are for people only. */
 static enum rdb_token aux_take(struct snapshot_reader *reader, struct rdb_cursor *cursor,
                                struct bytes name, struct bytes value)
@@ -332,6 +349,10 @@ static enum rdb_token aux_take(struct snapshot_reader *reader, struct rdb_cursor
         (void)data_epoch_parse(value, &result->lineage.epoch);
     } else if (bytes_equal(name, BYTES("eir-redis"))) {
         result->lineage.is_of_redis = true;
+    } else if (bytes_equal(name, BYTES("eir-last-write"))) {
+        if (number_parse(value, &number) && number > 0) result->lineage.written_offset = number;
+    } else if (bytes_equal(name, BYTES("eir-fork"))) {
+        result->fork = parse_fork(value);
     } else if (bytes_equal(name, BYTES("eir-restore"))) {
         result->restore_mark = restore_mark_parse(value);
     } else if (bytes_equal(name, BYTES("cluster-slot-states"))) {

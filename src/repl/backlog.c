@@ -225,6 +225,7 @@ static void lineage_shift(struct lineage *lineage)
 {
     memcpy(lineage->former_id, lineage->id, REPL_ID_SIZE);
     lineage->former_end = lineage->offset + 1;
+    lineage->former_db = lineage->db;
 }
 
 void backlog_fork_id(struct backlog *backlog)

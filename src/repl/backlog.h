@@ -32,6 +32,7 @@ struct lineage {
     char former_id[REPL_ID_SIZE]; /* '0' x 40 when there is none */
     int64_t offset;
     int64_t former_end; /* first offset that is not of the former id any more; -1: none */
+    int former_db;      /* what `db` was when the former id ended */
     int db;             /* database selected at `offset`, or BACKLOG_DB_UNKNOWN */
     struct data_epoch epoch; /* the last one that the stream has named */
     bool is_of_redis;        /* Redis writes this history, as far as this node knows */

@@ -2,6 +2,7 @@
 #include "repl/pair_copy.h"
 
 #include "base/ensure.h"
+#include "repl/rollback.h"
 
 /* The clocks of two nodes of the active cluster are taken to agree within this time. */
 #define CLOCKS_AGREE_MS 60000
@@ -77,10 +78,10 @@ enum copy_verdict copy_decide(const struct standby_copy *facts)
 
     if (!facts->has_data) return COPY_EMPTY;
     /* This comes first, so that a stop ends when the active shard has found its newest files. */
-    bool has_forked = memcmp(own->id, active->former_id, REPL_ID_SIZE) == 0;
-    if (memcmp(own->id, active->id, REPL_ID_SIZE) == 0 ||
-        (has_forked && facts->written_offset < active->former_end))
-        return COPY_CONTAINED;
+    int64_t shared_offset =
+        rollback_shared_offset(own->id, active->id, active->former_id, active->former_end);
+    if (facts->written_offset <= shared_offset) return COPY_CONTAINED;
+    bool has_forked = shared_offset >= 0;
     if (copy_is_overruled(&own->heartbeat, facts->mark, facts->generation)) return COPY_OVERRULED;
     /* Failovers and slot moves at either site destroy the evidence, so the verdict stands. */
     enum copy_verdict verdict = own->heartbeat.is_kept ? COPY_STILL_KEPT

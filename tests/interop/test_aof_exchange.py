@@ -138,7 +138,7 @@ class Rolling(mixed_stories.InPlace):
             self.assertEqual(writer.call("GET", "k"), b"new")
             self.assertIn(b"data_losses:1", writer.call("INFO", "everything"))
             if kind == EIR:
-                wait_until(lambda: glob.glob(os.path.join(replica.folder, "removed-*.rdb")))
+                wait_until(lambda: glob.glob(os.path.join(replica.folder, "removed-*")))
 
     @eirtest.needs_peer
     def test_a_primary_that_has_saved_at_its_stop_is_upgraded_without_a_loss(self):
@@ -159,9 +159,9 @@ class Rolling(mixed_stories.InPlace):
         primary.program = program_of(EIR)
         nodes = [replica.start(), primary.start()]
         self.assertEqual(voters.wait_writer(nodes).call("GET", "k"), b"new")
-        # Expect the replica to save the data that it discards to removed-*.rdb, because it has no
+        # Expect the replica to save the data that it discards to removed-*, because it has no
         # proof that the primary's AOF was newer.
-        wait_until(lambda: glob.glob(os.path.join(replica.folder, "removed-*.rdb")))
+        wait_until(lambda: glob.glob(os.path.join(replica.folder, "removed-*")))
 
     @eirtest.needs_release
     def test_from_the_last_release_and_back(self):

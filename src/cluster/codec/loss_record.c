@@ -15,6 +15,11 @@
  * overflow. */
 #define WALL_MS_MAX ((uint64_t)1 << 62)
 
+bool loss_record_is_rollback(const struct loss_record *record)
+{
+    return record->offset > 0 && node_id_is_none(&record->history_id);
+}
+
 void loss_records_write(const struct loss_records *records, struct buffer *into)
 {
     ensure(records->count <= LOSS_RECORDS_MAX);

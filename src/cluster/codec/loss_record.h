@@ -33,6 +33,9 @@ struct loss_record {
     uint16_t returned;
 };
 
+/* Whether a replica has made the record, for writes that it has discarded in a full sync. */
+bool loss_record_is_rollback(const struct loss_record *record);
+
 struct loss_records {
     struct loss_record *items; /* owned; an array of records of lost data */
     uint32_t count;

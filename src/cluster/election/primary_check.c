@@ -45,7 +45,6 @@ bool cluster_primary_is_checked(const struct cluster *cluster, uint64_t connecti
 {
     ensure(connection != 0);
     if (cluster->terms.may_be_promoted || cluster->terms.may_be_removed) return false;
-    if (cluster->losses.is_given_up) return false;
     /* Do not replicate from a primary whose current process is outside the in-sync set, because it
      * may lack acknowledged writes. Only the process that the voters made primary is known to have
      * them all. A primary that restarted with Valkey would send whatever data it has

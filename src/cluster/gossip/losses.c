@@ -7,6 +7,9 @@
  * replica syncs only after a PONG of its primary (election/primary_check.c), so it knows by then
  * whether it was given up.
  *
+ * A replica that discards writes which no record covers makes one itself. It names only that node,
+ * as returned, and has an offset but no replication id, which no other record has.
+ *
  * A loss is disproved when the last primary is among the nodes that the record names, and all of
  * them are back with nothing more. Each can only speak for itself, so the evidence is merged too,
  * in the high byte of `returned`.
@@ -40,7 +43,7 @@ static uint16_t bit_of(const struct loss_record *record, const struct node_id *n
     return 0;
 }
 
-static bool awaits(const struct loss_record *record, const struct node_id *node)
+bool losses_awaits(const struct loss_record *record, const struct node_id *node)
 {
     return (bit_of(record, node) & ~record->returned) != 0;
 }
@@ -134,14 +137,16 @@ static enum merge merge(struct cluster *cluster, const struct loss_record *recor
     memmove(&records->items[at + 1], &records->items[at], (records->count - at) * sizeof(*record));
     records->items[at] = *record;
     records->count++;
-    cluster->losses.is_given_up |= awaits(record, &cluster->me->id);
     return records->count > LOSS_RECORDS_MAX && evict(cluster) == at ? MERGE_NOTHING : MERGE_RECORD;
 }
 
 static void emit(struct cluster *cluster, const struct loss_record *record)
 {
     struct event_slots slots = event_slot_set(&record->slots);
-    if (record->given_up_count == 0) cluster_emit(cluster, EVENT_SHARD_DATA_LOST, .slots = slots);
+    if (record->given_up_count == 0 || loss_record_is_rollback(record)) {
+        cluster_emit(cluster, EVENT_SHARD_DATA_LOST, .slots = slots);
+        return;
+    }
     for (uint32_t i = 0; i < record->given_up_count; i++) {
         struct event_node node = event_peer(peers_find(cluster, &record->given_up[i]));
         node.id = record->given_up[i].hex;
@@ -187,7 +192,7 @@ void losses_on_ping(struct cluster *cluster, struct link *link, const struct pee
     const struct loss_records *records = &cluster->losses.records;
     bool is_concerned = sender != NULL;
     for (uint32_t i = 0; i < records->count && !is_concerned; i++)
-        is_concerned = awaits(&records->items[i], &ping->sender);
+        is_concerned = losses_awaits(&records->items[i], &ping->sender);
     if (is_concerned && ping->eir.is_present) send_records(cluster, link);
 }
 
@@ -274,6 +279,24 @@ void losses_record(struct cluster *cluster, const struct node_id *last_primary,
     add_record(cluster, cluster->me, last_primary, given_up, count, false);
 }
 
+void losses_record_rollback(struct cluster *cluster, uint64_t offset)
+{
+    ensure(offset > 0);
+    struct peer *me = cluster->me;
+    struct peer *primary = me->primary != NULL ? me->primary : me;
+    struct loss_record record = { .shard_id = primary->shard_id,
+                                  .wall_ms = cluster->wall_ms,
+                                  .slots = *peer_slots(cluster, primary),
+                                  .given_up = { me->id },
+                                  .given_up_count = 1,
+                                  .offset = offset,
+                                  .returned = 1 };
+    merge(cluster, &record);
+    emit(cluster, &record);
+    note_change(cluster);
+    broadcast(cluster);
+}
+
 void losses_acknowledge(struct cluster *cluster)
 {
     const struct loss_records *records = &cluster->losses.records;
@@ -318,16 +341,6 @@ static bool may_have_more(const struct cluster_facts *facts, const struct loss_r
     ensure(facts->control_size <= facts->offset);
     uint64_t written_offset = facts->offset - facts->control_size;
     return !is_same_history || written_offset > record->offset;
-}
-
-static bool has_data_to_save(const struct cluster *cluster)
-{
-    const struct loss_records *records = &cluster->losses.records;
-    for (uint32_t i = 0; i < records->count && cluster->facts.has_keys; i++) {
-        const struct loss_record *record = &records->items[i];
-        if (awaits(record, &cluster->me->id) && may_have_more(&cluster->facts, record)) return true;
-    }
-    return false;
 }
 
 /* The restart check cannot answer for the files: it is skipped if the node learns of its successor
@@ -383,32 +396,26 @@ static void give_evidence(struct cluster *cluster)
     }
 }
 
-static void set_aside_if_needed(struct cluster *cluster)
+/* A node has returned when a new link brings its primary's stream: by then it has saved what it had
+ * to (repl/rollback.h). An older link proves nothing, since it may lead to a lost primary. */
+static void note_return(struct cluster *cluster)
 {
     struct losses *losses = &cluster->losses;
-    if (!losses->is_given_up || !cluster->positions.has_facts) return;
-    if (losses->set_aside_awaited == 0 && has_data_to_save(cluster)) {
-        losses->set_aside_awaited = cluster->facts.set_aside_count + 1;
-        struct cluster_effect *effect = effects_add(cluster, CLUSTER_SET_ASIDE);
-        effect->needs_save = false;
-        effect->may_fail = true;
+    losses->is_syncing |= cluster->facts.unchecked_connection != 0;
+    if (!losses->is_syncing || !cluster->facts.link_is_up) return;
+    losses->is_syncing = false;
+    for (uint32_t i = 0; i < losses->records.count; i++) {
+        struct loss_record *record = &losses->records.items[i];
+        if (!losses_awaits(record, &cluster->me->id)) continue;
+        record->returned |= bit_of(record, &cluster->me->id);
+        note_change(cluster);
     }
-    if (cluster->facts.set_aside_count < losses->set_aside_awaited) return;
-    if (losses->set_aside_awaited == 0)
-        cluster_emit(cluster, EVENT_GIVEN_UP_NOTHING_TO_SAVE,
-                     .cause = cluster->facts.has_keys ? "it now has no writes that the shard lacks"
-                                                      : "it has no keys");
-    losses->set_aside_awaited = 0;
-    losses->is_given_up = false;
-    for (uint32_t i = 0; i < losses->records.count; i++)
-        losses->records.items[i].returned |= bit_of(&losses->records.items[i], &cluster->me->id);
-    note_change(cluster);
 }
 
 void losses_review(struct cluster *cluster, bool is_complete)
 {
     note_own_writes(cluster, is_complete);
-    set_aside_if_needed(cluster);
+    note_return(cluster);
     give_evidence(cluster);
 }
 

@@ -14,12 +14,7 @@ struct peer;
 struct losses {
     struct loss_records records; /* the records of lost data, oldest first */
     uint32_t version;            /* how often this process has changed the records of data loss */
-    /* This node's shard has resumed without it, although it may have had more data. The node must
-     * not sync from a primary before it has set a copy of its data aside. */
-    bool is_given_up;
-    /* The requested safety copy of this node's data is on disk once facts.set_aside_count reaches
-     * this value; 0: no copy was requested. */
-    unsigned set_aside_awaited;
+    bool is_syncing;             /* this replica has a new link to its primary, and no stream yet */
     /* How far this node's data were, as nodes.conf said at the start. */
     uint64_t recorded_offset;
     struct data_epoch recorded_epoch;
@@ -38,6 +33,10 @@ void losses_record(struct cluster *cluster, const struct node_id *last_primary,
  * held only by the absent nodes in `given_up` may be lost. If `count` is 0, the loss is certain. */
 void losses_record_shard(struct cluster *cluster, struct peer *primary,
                          const struct node_id *given_up, size_t count, bool is_acknowledged);
+/* Records that this replica discards writes up to `offset` in a full sync. */
+void losses_record_rollback(struct cluster *cluster, uint64_t offset);
+/* Whether the record names the node, and that has not synced since. */
+bool losses_awaits(const struct loss_record *record, const struct node_id *node);
 /* Marks all of this node's records of possible data loss as acknowledged by an operator, and tells
  * all nodes. */
 void losses_acknowledge(struct cluster *cluster);
@@ -57,8 +56,8 @@ void losses_on_ping(struct cluster *cluster, struct link *link, const struct pee
 void losses_on_eir(struct cluster *cluster, struct link *link,
                    const struct cluster_message *message);
 /* Runs at the end of each step. If a record says that this node's shard has resumed without this
- * node's data, asks the shell to save a copy of those data, or tells the others that it has
- * nothing more. During a restart check, `is_complete` says that the files had every write. */
+ * node's data, tells the others that it has returned, or that it has nothing more.
+ * During a restart check, `is_complete` says that the files had every write. */
 void losses_review(struct cluster *cluster, bool is_complete);
 /* Takes what nodes.conf has recorded of this node's data. `is_in_doubt`: that record may be too
  * low, as after a power loss. */

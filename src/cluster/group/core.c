@@ -175,9 +175,6 @@ static bool awaits_setting_aside(struct cluster *cluster, const struct consensus
     if ((cluster->positions.has_facts && !may_have_own) || !removes_me(cluster, value))
         return false;
     if (!cluster->positions.has_facts) return true;
-    /* Do not ask the node to set a copy of its data aside if it is already doing so because of a
-     * data loss. That attempt is enough, even if it fails. */
-    if (cluster->losses.set_aside_awaited != 0) return true;
     if (group->set_aside_awaited == 0) {
         group->set_aside_awaited = facts->set_aside_count + 1;
         effects_add(cluster, CLUSTER_SET_ASIDE)->needs_save = false;

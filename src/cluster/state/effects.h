@@ -51,8 +51,7 @@ struct cluster_effect {
     bool may_wait;   /* SAVE: no packet and nobody's answer depends on it. DROP_KEYS: there was
                         no SAVE; the shell makes one beside the loop, and drops behind that */
     bool leaves_marker; /* SAVE that may wait: the next start must know if it was interrupted */
-    bool may_fail;      /* SET_ASIDE: it is tried once, and then counts as done. SAVE: a failure
-                           is only retried, as if it may wait */
+    bool may_fail;      /* SAVE: a failure is only retried, as if it may wait */
     uint64_t link;
     bool is_for_heartbeats; /* CONNECT: the other end will go to a desk */
     struct lease_grant *grant; /* owned by the list */

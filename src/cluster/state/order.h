@@ -45,6 +45,7 @@ enum cluster_order_type {
     /* This primary has a whole copy of a server outside the cluster again. That ends the reports of
      * losses in its slots since `since_wall_ms`. */
     ORDER_NOTE_COPIED,
+    ORDER_NOTE_ROLLBACK, /* this replica has discarded writes up to `offset` in a full sync */
     /* Makes this node serve the slots of the primary `id`, without waiting any longer for absent
      * nodes. */
     ORDER_RECOVER,

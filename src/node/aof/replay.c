@@ -256,6 +256,9 @@ static enum err read_preamble(struct aof_replay *replay, struct node *node)
      * (node/repl/source.h). */
     replay->summary.lineage.epoch = base->lineage.epoch;
     replay->summary.lineage.is_of_redis = base->lineage.is_of_redis;
+    replay->summary.lineage.written_offset = base->lineage.written_offset;
+    replay->summary.checked_offset = base->lineage.written_offset;
+    replay->summary.acknowledged_offset = base->lineage.written_offset;
     replay->summary.pinned = base->pinned;
     replay->has_redis_base = snapshot_version_is_redis(base->version);
     replay->has_base_of_other = !base->is_of_valkey;

@@ -21,6 +21,7 @@
 #include "node/core/state.h"
 #include "node/core/stream.h"
 #include "node/core/switches.h"
+#include "node/repl/discard.h"
 #include "node/repl/pinned.h"
 #include "node/snapshot/snapshots.h"
 #include "repl/primary.h"
@@ -467,6 +468,7 @@ static void destroy_keyspace(void *keyspace)
 void follow_load_drop(struct node *node)
 {
     node->follow->incoming_waits = false;
+    discard_cancel(node);
     snapshot_reader_destroy(node->follow->incoming_reader);
     node->follow->incoming_reader = NULL;
     node_free_later(node, node->follow->incoming, destroy_keyspace);
@@ -537,6 +539,8 @@ void follow_load_end(struct node *node)
     }
     const struct snapshot_result *result = snapshot_reader_result(reader);
     if (!fits_pinned_databases(node, result)) return;
+    node->follow->incoming_waits = !discard_prepare(node, result, follow_has_data(node));
+    if (node->follow->incoming_waits) return;
     size_t at = (size_t)snprintf(reason, sizeof(reason), "invalid function library: ");
     if (!scripts_load_libraries(node->scripts, result->libraries, result->library_count,
                                 reason + at, sizeof(reason) - at)) {

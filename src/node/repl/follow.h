@@ -5,6 +5,8 @@
 #include "cluster/codec/types.h"
 #include "node/auth/login.h"
 #include "node/core/shell.h"
+#include "node/repl/discard.h"
+#include "node/repl/last_write.h"
 #include "node/repl/source_record.h"
 #include "types/module_type.h"
 
@@ -70,6 +72,8 @@ struct follow {
     /* Whether this node took a new replication id at startup, and has not been a replica since. */
     bool has_own_id;
     int64_t loaded_offset; /* the offset of the files with which this process started, or 0 */
+    struct last_write last_write;
+    struct discard discard;
 
     /* State for keeping values from replicas that cannot hold their type (module_types.c). */
     bool may_have_unfit_replica;

@@ -89,10 +89,7 @@ struct standby {
     } written;
 
     struct {
-        bool is_saving;
-        enum err err;
-        struct lineage saved; /* the position of the data that were last saved */
-        bool wants_lift;      /* the snapshot waits for ORDER_LIFT_MINIMUM, which has this answer */
+        bool wants_lift; /* the snapshot waits for ORDER_LIFT_MINIMUM, which has this answer */
         struct cluster_answer answer;
     } replace;
 

@@ -34,12 +34,20 @@ uint64_t own_slots_at_rest(const struct node *node)
     return imports || status.import_or_migration_open ? PAIR_SLOTS_MOVING : own_slots(node);
 }
 
+/* Nearly every failover under load leaves the record of a rollback, and that must not stop the
+ * standby. It judges such a fork by its own offsets (repl/pair_copy.h). */
+static bool concerns_standby(const struct loss_record *loss)
+{
+    return !loss_record_is_rollback(loss);
+}
+
 time_ms own_loss_ms(const struct node *node)
 {
     const struct slot_set *slots = cluster_peer_slots(node->cluster, 0);
     const struct loss_records *losses = cluster_all_losses(node->cluster);
     for (uint32_t i = losses->count; i-- > 0;) {
         const struct loss_record *loss = &losses->items[i];
+        if (!concerns_standby(loss)) continue;
         for (size_t at = 0; at < sizeof(slots->bits); at++)
             if (slots->bits[at] & loss->slots.bits[at])
                 return MAX(loss->wall_ms, PAIR_LOSS_UNDATED);
@@ -67,6 +75,7 @@ struct pair_heartbeat own_heartbeat(const struct node *node)
     const struct loss_records *losses = cluster_all_losses(node->cluster);
     for (uint32_t i = 0; i < losses->count; i++) {
         const struct loss_record *loss = &losses->items[i];
+        if (!concerns_standby(loss)) continue;
         heartbeat.losses += crc64((uint64_t)loss->wall_ms, bytes_of(&loss->shard_id, NODE_ID_SIZE));
     }
     return heartbeat;

@@ -6,53 +6,39 @@
 #include "cluster/shared_view.h"
 #include "node/bus/bus.h"
 #include "node/bus/pending_orders.h"
-#include "node/bus/set_aside.h"
-#include "node/snapshot/snapshots.h"
+#include "node/repl/removed.h"
 #include "node/standby/internal.h"
+#include "persist/snapshot.h"
 
-/* The name is fixed, so the next attempt overwrites what a crash has left. */
-#define UNFINISHED_FILE "temp-removed.rdb"
-#define IN_SWITCH       "a full sync waits until the switch is cancelled"
+#define IN_SWITCH "a full sync waits until the switch is cancelled"
 
-static void save_ended(struct node *node, struct snapshot_job *snapshot, enum err err)
+static void save_ended(struct node *node, const struct removed_outcome *outcome)
 {
-    char name[SET_ASIDE_NAME_SIZE];
-    set_aside_name(node, name);
-    if (!err) err = disk_rename(node->options.disk, UNFINISHED_FILE, name);
-    node->standby->replace.is_saving = false;
-    node->standby->replace.err = err;
-    if (!err) {
-        node_emit(node, EVENT_STANDBY_DATA_SAVED, .name = bytes_text(name));
-        return;
-    }
-    node_emit(node, EVENT_STANDBY_SAVE_FAILED, .cause = err_text(err));
-    err = disk_remove(node->options.disk, UNFINISHED_FILE);
-    if (err && err != ERR_NOT_FOUND) log_warning("Cannot remove " UNFINISHED_FILE);
+    if (outcome->failure == NULL)
+        node_emit(node, EVENT_STANDBY_DATA_SAVED, .name = bytes_text(outcome->name));
+    else if (outcome->is_required)
+        node_emit(node, EVENT_STANDBY_SAVE_FAILED, .cause = outcome->failure);
+    else
+        node_emit(node, EVENT_GIVEN_UP_DATA_DROPPED, .cause = outcome->failure);
 }
 
-static void save_begin(struct node *node)
+/* Returns false if the data cannot be saved, and must therefore be kept. The small loss of an
+ * ordinary failover is not worth a standby that falls behind. */
+static bool save_once(struct node *node, enum copy_verdict verdict, uint64_t own_size,
+                      bool *must_wait)
 {
-    struct snapshot_options options;
-    struct snapshot_file file;
-    snapshots_describe(node, &options);
-    snapshot_file_init_in_place(&file, node->options.disk, UNFINISHED_FILE);
-    node->standby->replace.is_saving = true;
-    node->standby->replace.saved = *backlog_lineage(node->backlog);
-    (void)snapshot_job_to_file(node, &file, &options, save_ended);
-}
-
-/* Returns false if the data cannot be saved, and must therefore be kept. */
-static bool save_once(struct node *node, bool *must_wait)
-{
-    const struct lineage *present = backlog_lineage(node->backlog);
-    struct lineage *saved = &node->standby->replace.saved;
-    bool is_same =
-        saved->offset == present->offset && memcmp(saved->id, present->id, REPL_ID_SIZE) == 0;
-    if (!is_same && !node->standby->replace.is_saving) save_begin(node);
-    *must_wait = node->standby->replace.is_saving;
-    if (*must_wait || !node->standby->replace.err) return true;
-    if (own_cluster_accepts_loss(node)) return true;
-    saved->id[0] = '\0'; /* the next full sync tries again */
+    struct removed_request request = {
+        .from = -1,
+        .is_required = verdict != COPY_LAST_MOMENTS && !own_cluster_accepts_loss(node),
+        .own_size = own_size,
+        .ended = save_ended,
+    };
+    if (!removed_is_saving(node) && !removed_was_tried(node, request.from))
+        removed_save_snapshot(node, &request);
+    *must_wait = removed_is_saving(node);
+    if (*must_wait || removed_last_outcome(node)->failure == NULL || !request.is_required)
+        return true;
+    removed_forget(node); /* the next full sync tries again */
     return false;
 }
 
@@ -98,7 +84,8 @@ const char *replace_prepare(struct node *node, const struct snapshot_result *res
     enum copy_verdict verdict = keep_review(node);
     if (copy_is_kept(verdict)) return STOPPED_OBSTACLE;
     /* Data that hold a part of a script's writes cannot be saved. */
-    if (copy_is_saved(verdict) && node_keyspace_is_consistent(node) && !save_once(node, must_wait))
+    if (copy_is_saved(verdict) && node_keyspace_is_consistent(node) &&
+        !save_once(node, verdict, result->bytes, must_wait))
         return "the data that the full sync would replace cannot be saved";
     *must_wait = *must_wait || lift_minimum(node);
     return NULL;

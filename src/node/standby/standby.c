@@ -301,11 +301,6 @@ static void standby_turn(struct node *node)
     heartbeats_turn(node);
 }
 
-static bool standby_is_saving(const struct node *node)
-{
-    return node->standby->replace.is_saving;
-}
-
 const struct service standby_service = {
     .name = "standby",
     SERVICE_FIELD(standby),
@@ -318,5 +313,4 @@ const struct service standby_service = {
     .add_stats = standby_add_stats,
     .write_aux = heartbeats_write_aux,
     .read_aux = heartbeats_read_aux,
-    .awaits_snapshot_file = standby_is_saving,
 };

@@ -19,6 +19,9 @@ struct aof_summary {
     /* A lower bound of the data's replication offset, if the exact one is unknown because of a
      * SELECT that another server may have appended to the AOF; otherwise 0. */
     int64_t offset_min;
+    /* What lineage.written_offset was at the last checksum, and at the one before. If the two
+     * differ, the AOF ends with a batch of records whose replies may never have left. */
+    int64_t checked_offset, acknowledged_offset;
     int64_t written_s; /* the latest timestamp in the AOF's annotations; 0: none */
     bool is_dated;     /* the AOF has no record written later than its latest timestamp */
     uint64_t commands;

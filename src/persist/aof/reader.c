@@ -138,6 +138,12 @@ static void take_offset(struct aof_reader *reader)
     reader->summary->offset_min = 0;
 }
 
+static void end_batch(struct aof_summary *summary)
+{
+    summary->acknowledged_offset = summary->checked_offset;
+    summary->checked_offset = summary->lineage.written_offset;
+}
+
 static enum aof_step take_comment(struct aof_reader *reader)
 {
     size_t size = (size_t)reader->record.size;
@@ -174,12 +180,14 @@ static enum aof_step take_comment(struct aof_reader *reader)
     case AOF_ANNOTATION_WRITE_END:
         if (annotation->checksum != reader->tail.checksum) return bad_checksum(reader);
         reader->checked_size = reader->unchecked_at = reader->at + size;
+        end_batch(reader->summary);
         take_offset(reader);
         break;
     case AOF_ANNOTATION_SYNC:
         if (annotation->checksum != reader->tail.checksum || !annotation->is_in_place)
             return bad_checksum(reader);
         reader->checked_size = reader->unchecked_at = reader->at + size;
+        end_batch(reader->summary);
         reader->tail =
             (struct aof_tail){ .size = reader->checked_size, .synced = annotation->synced };
         aof_summary_set_time(reader->summary, annotation->wall_s);
@@ -201,6 +209,7 @@ static void pass_records(struct aof_reader *reader, uint64_t size, uint32_t comm
     reader->at += size;
     summary->lineage.offset += (int64_t)size;
     summary->lineage.is_known = summary->lineage.is_known && reader->has_id;
+    summary->lineage.written_offset = reader->has_id ? summary->lineage.offset : 0;
     summary->is_dated = reader->is_stamped;
     summary->commands += commands;
 }

@@ -34,6 +34,9 @@ struct aof_reader {
     enum err err;
     uint64_t step_at;
     uint64_t at;
+    /* The position in the AOF just after the current transaction's EXEC, which the reader finds by
+     * looking ahead. */
+    uint64_t transaction_end;
     /* Set when reading has ended: the size and checksum of the file's bytes before offset `at`. */
     struct aof_tail tail;
     /* The most commands that the reader returns in one step; the caller may lower this limit. */
@@ -46,9 +49,6 @@ struct aof_reader {
     /* The offset from which Eir's records have no checksum yet, and so may be torn. It moves past
      * each checksum, and past each #ID line, before which Valkey may have appended records. */
     uint64_t unchecked_at;
-    /* The position in the AOF just after the current transaction's EXEC, which the reader finds by
-     * looking ahead. */
-    uint64_t transaction_end;
     bool has_annotations;
     bool has_id;
     bool is_stamped; /* a timestamp annotation (#TS) applies to the following AOF records */

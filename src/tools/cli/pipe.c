@@ -2,6 +2,7 @@
  * every reply before it has come too, however many there are. */
 #include "tools/cli/pipe.h"
 
+#include "base/ensure.h"
 #include "base/number.h"
 #include "base/prng.h"
 #include "base/text.h"
@@ -10,6 +11,7 @@
 #include "os/terminal.h"
 #include "resp/reply.h"
 #include "tools/cli/requests.h"
+#include "tools/cli/run.h"
 #include <stdio.h>
 
 #define MARK_SIZE   20
@@ -186,6 +188,50 @@ static enum err step(struct pipe *pipe, bool *has_timed_out)
     return err;
 }
 
+/* ---- with -c, in a cluster ---- */
+
+static bool is_cluster(struct cli_link *link)
+{
+    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("MYID") };
+    struct resp_value *value;
+    if (cli_link_ask(link, COUNT_OF(argv), argv, &value)) return false;
+    bool has_id = value->type == RESP_BULK;
+    resp_value_destroy(value);
+    return has_id;
+}
+
+/* A request that is redirected must run before the next, so each waits for its reply. */
+static enum err step_with_redirects(struct pipe *pipe)
+{
+    static const struct request_limits limits = { .bulk_size_max = INT64_C(1) << 40 };
+    enum err err = refill(pipe);
+    if (pipe->requests.is_uncounted || pipe->requests.is_broken) {
+        refuse_input(pipe, "has a request that is malformed or has no single reply, which -c "
+                           "cannot send");
+        pipe->is_done = true;
+    }
+    struct request_parser parser;
+    struct request request;
+    request_parser_init(&parser);
+    request_init(&request);
+    for (struct bytes rest = buffer_bytes(&pipe->pending); rest.size > 0 && !pipe->is_done;
+         rest = bytes_from(rest, request.consumed)) {
+        enum request_result result = request_parse(&parser, rest, &limits, &request);
+        if (result == REQUEST_SKIP) continue;
+        ensure(result == REQUEST_READY);
+        struct resp_value *value = cli_run_quietly(pipe->link, request.argc, request.argv);
+        pipe->errors += value == NULL;
+        pipe->is_done = value == NULL;
+        if (value != NULL) count_reply(pipe, value);
+        resp_value_destroy(value);
+    }
+    request_fini(&request);
+    request_parser_fini(&parser);
+    pipe->sent += pipe->pending.size;
+    buffer_clear(&pipe->pending);
+    return err;
+}
+
 int cli_pipe(struct cli_link *link)
 {
     struct pipe pipe = { .link = link };
@@ -193,7 +239,9 @@ int cli_pipe(struct cli_link *link)
     cli_requests_init(&pipe.requests);
     enum err err = ERR_NONE;
     bool has_timed_out = false;
-    while (!err && !pipe.is_done && !has_timed_out) err = step(&pipe, &has_timed_out);
+    bool follows_redirects = link->options->follows_redirects && is_cluster(link);
+    while (!err && !pipe.is_done && !has_timed_out)
+        err = follows_redirects ? step_with_redirects(&pipe) : step(&pipe, &has_timed_out);
     hide_progress(&pipe);
     if (has_timed_out) {
         fprintf(stderr, "No replies for %lld seconds: exiting.\n",

@@ -375,3 +375,16 @@ bool cli_run(struct cli_link *link, int64_t repeat, size_t argc, const struct by
     }
     return true;
 }
+
+struct resp_value *cli_run_quietly(struct cli_link *link, size_t argc, const struct bytes *argv)
+{
+    if (!connect_for(link, argc, argv)) return NULL;
+    struct resp_value *value;
+    enum err err = ask(link, argc, argv, read_reply, &value);
+    if (err) {
+        say_lost(link, err);
+        return NULL;
+    }
+    note_effect(link, argc, argv, value);
+    return value;
+}

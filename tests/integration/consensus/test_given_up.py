@@ -8,6 +8,7 @@ import eirtest
 import voters
 from eirtest import wait_until
 from test_names import NamesCase, known_ids, set_aside
+from test_rollback import replay
 
 GIVEN_UP = "serves again without waiting for node "
 
@@ -17,7 +18,7 @@ class GivenUp(NamesCase):
         """Forms one shard whose keys have the value "before" in all snapshots, and "newer" in
         memory."""
         self.cluster = self.new_cluster(1, 3, node_timeout_ms=2000, save=(3600, 1),
-                                        cluster_accept_loss="yes", **options).start()
+                                        **options).start()
         voters.write_everywhere(self.cluster, "before")
         for node in self.cluster.nodes:
             eirtest.save(node)
@@ -41,10 +42,14 @@ class GivenUp(NamesCase):
         eirtest.wait_replicated(primary, 2)
         self.assertEqual([other for other in self.cluster.nodes if set_aside(other)], [node])
         (path,) = set_aside(node)
-        self.assertIn("Its data were set aside in " + os.path.basename(path), node.log())
+        self.assertIn(" aside in " + os.path.basename(path), node.log())
         reader = self.new_server()
-        shutil.copy(path, os.path.join(reader.folder, "dump.rdb"))
-        self.assertEqual(reader.start().call("GET", voters.KEYS[0]), b"newer")
+        if path.endswith(".rdb"):
+            shutil.copy(path, os.path.join(reader.folder, "dump.rdb"))
+        reader.start()
+        if path.endswith(".aof"):
+            self.assertEqual(replay(path, reader).returncode, 0)
+        self.assertEqual(reader.call("GET", voters.KEYS[0]), b"newer")
 
     def hang_a_replica(self, **options):
         primary, sibling, absent = self.form_with_old_snapshots(**options)
@@ -98,8 +103,7 @@ class GivenUp(NamesCase):
         self.expect_saved(absent, writer)
 
     def hang_the_only_copy(self, is_removed):
-        self.cluster = self.form(1, 3, node_timeout_ms=2000, cluster_accept_loss="yes",
-                                 cluster_blacklist_ttl=1)
+        self.cluster = self.form(1, 3, node_timeout_ms=2000, cluster_blacklist_ttl=1)
         voters.write_everywhere(self.cluster, "newer")
         primary = self.cluster.primary_of(0)
         sibling, absent = self.cluster.replicas_of(primary)

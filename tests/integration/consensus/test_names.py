@@ -27,7 +27,7 @@ def known_ids(node):
 
 
 def set_aside(node):
-    return glob.glob(os.path.join(node.folder, "removed-*.rdb"))
+    return glob.glob(os.path.join(node.folder, "removed-*"))
 
 
 class NamesCase(voters.VotersCase):

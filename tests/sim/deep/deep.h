@@ -68,6 +68,8 @@ struct deep_options {
     bool stays_asynchronous;      /* a planted bug: synchronous clients do not send CLIENT SYNC */
     bool snapshot_iterators_miss; /* a planted bug: the snapshots of migrations miss changes */
     bool keeps_id; /* a planted bug: a restarted primary continues its replication id */
+    /* A planted bug: a former primary saves nothing before a full sync. */
+    bool discards_silently;
     /* A deliberate bug: a backup counts as consistent although its pause of writes has expired. */
     bool counts_expired_hold;
     /* Planted bugs of search: see struct debug_switches and struct search_catalog. */

@@ -134,6 +134,7 @@ void fault_restored_successor(struct deep *deep, struct episode *episode);
 /* listeners.c: the crash of a node that is idle, or has been until a moment ago. */
 void fault_idle_crash(struct deep *deep, struct episode *episode);
 void fault_first_message(struct deep *deep, struct episode *episode);
+void fault_unheard_publisher(struct deep *deep, struct episode *episode);
 /* Many faults in a row, with no rest between them (storm.c). */
 void fault_storm(struct deep *deep, struct episode *episode);
 /* restarts.c: series of restarts. */

@@ -151,6 +151,7 @@ static struct deep_options draw_options(struct prng *prng, const struct history_
         .has_documents = plan->has_documents,
         .has_queries = plan->has_queries,
         .restores = plan->restores,
+        .discards_silently = plan->discards_silently,
         .keeps_id = plan->keeps_id,
         .counts_expired_hold = plan->counts_expired_hold,
         .parts_count_all_slots = plan->parts_count_all_slots,

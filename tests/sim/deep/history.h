@@ -46,6 +46,7 @@ struct history_plan {
     const char *story; /* the names of its episodes, with commas; NULL: the seed draws them */
     bool shares;
     bool snapshot_iterators_miss;
+    bool discards_silently;
     bool keeps_id;
     bool counts_expired_hold;
     bool parts_count_all_slots, skips_stale_keys;

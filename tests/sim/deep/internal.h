@@ -143,6 +143,7 @@ struct deep {
     struct proxy_clients *proxy_clients; /* owned; NULL without has_proxy */
     struct listeners *listeners;         /* likewise */
     struct query_clients *query_clients; /* owned; NULL without has_queries */
+    struct rollbacks *rollbacks;         /* owned; NULL before the first turn */
     struct buffer runs;                  /* see runs.c */
     struct backup_tool *backup_tool; /* owned; NULL: none */
     struct restoring *restoring;   /* owned; NULL unless the options have `restores` */

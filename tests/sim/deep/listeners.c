@@ -369,6 +369,30 @@ void fault_first_message(struct deep *deep, struct episode *episode)
     deep->listeners->idle_nodes = 0;
 }
 
+/* A replica is cut off, and another restarts and gets the subscriber. The first then publishes and
+ * crashes, before the second has ever heard it. */
+void fault_unheard_publisher(struct deep *deep, struct episode *episode)
+{
+    struct listener *subscriber = &deep->listeners->all[SUBSCRIBER];
+    unsigned victim = harm_draw_node(deep, look_replicas(deep, episode->primary));
+    unsigned entry =
+        harm_draw_node(deep, look_members(deep) & ~look_owners(deep) & ~NODE_BIT(victim));
+    harm_apply(deep, HARM_CUT_BUS, victim);
+    deep_kill(deep, entry);
+    deep_start(deep, entry);
+    for (int i = 0; i < 200 && !(subscriber->is_ready && has_never_heard(deep, subscriber, victim));
+         i++) {
+        if (subscriber->wire != 0 && subscriber->target != entry) disconnect(deep, subscriber);
+        deep_run(deep, 20);
+    }
+    size_t number = add_message(deep, SUBSCRIBER, victim), count;
+    bool is_accepted = operator_call(deep, victim, "PUBLISH news %zu", number);
+    messages_of(deep, &count)[number].is_accepted = is_accepted;
+    harm_apply(deep, HARM_KILL, victim);
+    wires_drop_held(deep, victim);
+    deep_run(deep, 1000);
+}
+
 /* ---- the audit ---- */
 
 static bool find_gap(struct deep *deep, size_t *number)

@@ -65,6 +65,8 @@ static const struct plant {
 } plants[] = {
     { "kept-replication-id", "--plant-id", "diverged",
       .switch_offset = offsetof(struct history_plan, keeps_id) },
+    { "silent-rollback", NULL, "silent rollback",
+      .switch_offset = offsetof(struct history_plan, discards_silently) },
     { "snapshot-misses-change", "--plant-picture", "duplicate",
       .switch_offset = offsetof(struct history_plan, snapshot_iterators_miss) },
     { "expired-hold", NULL, "gap in a cut",

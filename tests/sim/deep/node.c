@@ -15,8 +15,10 @@
 #include "node/core/state.h"
 #include "node/core/switches.h"
 #include "node/proxy/internal.h"
+#include "node/repl/follow.h"
 #include "node/search/search.h"
 #include "query_client.h"
+#include "rollbacks.h"
 #include "runs.h"
 #include "search/catalog_internal.h"
 #include "sharing.h"
@@ -218,11 +220,13 @@ void node_shell_turn(struct deep *deep, struct deep_node *shell, const struct no
     deep->running = shell->number;
     shell->turn_order = deep->next_order;
     bounds_observe(deep, shell->number);
+    rollbacks_before_turn(deep, shell->number);
     node_turn(shell->node, clock, inputs, count, &shell->effects);
     bool is_slow = shell->slow_ms > 0 && count > 0 && is_of_client(deep, shell, &inputs[0]);
     if (is_slow) clock.now_ms += shell->slow_ms;
     node_before_send(shell->node, clock, &shell->effects);
     if (shell->node->cluster != NULL) cluster_check_group(shell->node->cluster);
+    rollbacks_after_turn(deep, shell->number);
     runs_observe(deep, shell->number);
     query_clients_observe(deep, shell->number);
     copies_observe(deep, shell->number);
@@ -417,6 +421,7 @@ void node_shell_create(struct deep *deep, unsigned who)
         deep_violate(deep, "n%u does not start: %s", who, why);
         return;
     }
+    shell->node->follow->discard.plants_silence = deep->options.discards_silently;
     shell->node->proxy->plant = deep->options.proxy_plant;
     shell->node->debug->parts_count_all_slots = deep->options.parts_count_all_slots;
     shell->node->catalog->skips_stale_keys = deep->options.skips_stale_keys;

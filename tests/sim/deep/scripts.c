@@ -869,6 +869,8 @@ const struct script scripts[] = {
     { { "undecided-source", fault_undecided_source }, { CONSENSUS, .has_queries = true } },
     { { "key-on-both-nodes", fault_key_on_both_nodes }, { .has_queries = true } },
     { { "healed-after-probe", fault_healed_after_probe }, { .has_queries = true } },
+    { { "unheard-publisher", fault_unheard_publisher },
+      { CONSENSUS, .has_proxy = true, .pins = true } },
     { { .name = NULL } },
 };
 /* clang-format on */

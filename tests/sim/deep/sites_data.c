@@ -251,7 +251,9 @@ static bool has_recorded_loss(const struct sites *sites, unsigned slot)
     {
         const struct cluster *cluster = sites->deep->nodes[who].node->cluster;
         for (size_t i = sites->old_losses; i < cluster_loss_count(cluster); i++)
-            if (slot_set_has(&cluster_loss_at(cluster, i)->slots, slot)) return true;
+            if (slot_set_has(&cluster_loss_at(cluster, i)->slots, slot) &&
+                !loss_record_is_rollback(cluster_loss_at(cluster, i)))
+                return true;
     }
     return false;
 }

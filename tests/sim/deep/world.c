@@ -12,6 +12,7 @@
 #include "listeners.h"
 #include "query_client.h"
 #include "restoring.h"
+#include "rollbacks.h"
 #include "sharing.h"
 #include "sites.h"
 #include "sync_client.h"
@@ -92,6 +93,7 @@ void deep_destroy(struct deep *deep)
     listeners_destroy(deep);
     query_clients_destroy(deep);
     buffer_fini(&deep->runs);
+    rollbacks_destroy(deep);
     linear_destroy(deep);
     copies_fini(deep);
     backup_tool_destroy(deep);

@@ -2,6 +2,8 @@
  * ids of dead members, and forming a cluster of named nodes. */
 #include "sim/group/story_test.h"
 
+#include "cluster/loss_view.h"
+
 #include <stdio.h>
 
 #define REMOVAL_MS 20000
@@ -244,10 +246,19 @@ START_TEST(a_dead_member_is_removed_and_sets_its_data_aside_when_it_joins_again)
 }
 END_TEST
 
-/* A shard resumes service without an absent node, which must set its data aside when it returns.
+static bool knows_it_was_given_up(struct sim *sim, unsigned who)
+{
+    const struct cluster *core = sim_core(sim, who);
+    const struct loss_records *records = cluster_all_losses(core);
+    for (uint32_t i = 0; i < records->count; i++)
+        if (cluster_loss_awaits_me(core, &records->items[i])) return true;
+    return false;
+}
+
+/* A shard resumes service without an absent node, which must know that before it drops its data.
  * The absent node is the primary in odd runs, and the replica in even runs. In runs 0 and 1 it
  * crashes; in later runs it is only cut off. */
-START_TEST(a_node_that_was_given_up_sets_its_data_aside_before_it_syncs)
+START_TEST(a_node_that_was_given_up_learns_that_before_it_syncs)
 {
     struct sim *sim = named_world(3, 1, _i + 1);
     ck_assert(sim_share_option(sim, 0, SHARED_ACCEPT_LOSS, "yes"));
@@ -263,13 +274,13 @@ START_TEST(a_node_that_was_given_up_sets_its_data_aside_before_it_syncs)
     if (_i < 2) sim_restart(sim, absent, RESTART_WITH_DATA);
     const struct sim_data *data = &sim_node(sim, absent)->data;
     uint64_t offset = data->offset;
-    expect_within(sim, data->set_aside_count == 1, 20000);
+    expect_within(sim, knows_it_was_given_up(sim, absent), 20000);
     ck_assert_uint_eq(data->offset, offset);
-    /* The node that was absent has set its old data aside in a file. So the checker no longer
-     * counts it as a loss if that node syncs from the primary that restarted empty. */
+    /* What it saves is now up to its shell (repl/rollback.h). So the checker no longer counts it as
+     * a loss if that node syncs from the primary that restarted empty. */
     sim_node(sim, other)->data.was_emptied = false;
     expect_within(sim, replicates(sim, absent, 0), 20000);
-    ck_assert_uint_eq(data->set_aside_count, 1);
+    expect_within(sim, !knows_it_was_given_up(sim, absent), 1000);
     heal_and_finish(sim, sim_has_consensus);
 }
 END_TEST
@@ -478,7 +489,7 @@ int main(void)
     tcase_add_loop_test(tcase, a_member_gets_its_name_at_a_restart, 1, 2);
     tcase_add_loop_test(tcase, a_dead_member_is_removed_and_sets_its_data_aside_when_it_joins_again,
                         1, 3);
-    tcase_add_loop_test(tcase, a_node_that_was_given_up_sets_its_data_aside_before_it_syncs, 0, 4);
+    tcase_add_loop_test(tcase, a_node_that_was_given_up_learns_that_before_it_syncs, 0, 4);
     tcase_add_loop_test(
         tcase, a_replica_that_was_asked_and_then_given_up_does_not_depose_its_primary, 0, 4);
     tcase_add_loop_test(

@@ -53,18 +53,28 @@ static void hold(struct toy *toy, int index, char history, uint64_t offset, bool
     toy_facts(toy, index);
 }
 
-/* Restarts node ABSENT with the given replication history and offset, with or without keys. Returns
- * whether it is allowed to sync from its primary within SPREAD_MS. */
-static bool returns_and_syncs(struct toy *toy, char history, uint64_t offset, bool has_keys)
+static bool is_awaited(struct toy *toy)
+{
+    const struct cluster *cluster = toy->nodes[ABSENT].core;
+    const struct loss_records *records = cluster_all_losses(cluster);
+    for (uint32_t i = 0; i < records->count; i++)
+        if (cluster_loss_awaits_me(cluster, &records->items[i])) return true;
+    return false;
+}
+
+/* Restarts node ABSENT. Returns whether it knows that it was given up, at the moment when it may
+ * sync from its primary. */
+static bool returns_as_given_up(struct toy *toy)
 {
     toy_create_core(toy, ABSENT);
     toy->nodes[ABSENT].facts.unchecked_connection = 1;
-    hold(toy, ABSENT, history, offset, has_keys);
-    for (time_ms waited_ms = 0; waited_ms < SPREAD_MS; waited_ms++) {
+    toy->nodes[ABSENT].facts.link_is_up = false;
+    hold(toy, ABSENT, 'a', 6000, true);
+    for (time_ms waited_ms = 0; !cluster_primary_is_checked(toy->nodes[ABSENT].core, 1);) {
+        ck_assert_int_lt(waited_ms++, SPREAD_MS);
         toy_run(toy, 1);
-        if (cluster_primary_is_checked(toy->nodes[ABSENT].core, 1)) return true;
     }
-    return false;
+    return is_awaited(toy);
 }
 
 static struct toy *given_up_at_offset_5000(time_ms age_ms)
@@ -98,33 +108,38 @@ TEST(a_loss_and_its_acknowledgement_reach_nodes_that_were_down)
     toy_destroy(toy);
 }
 
-static const struct {
-    char history;
-    uint64_t offset;
-    bool has_keys, saves;
-} copies[] = {
-    { 'a', 5001, true, true }, { 'a', 5000, true, false },  { 'a', 10, true, false },
-    { 'b', 10, true, true },   { 'b', 6000, false, false },
-};
-
-TEST_LOOP(a_node_that_may_have_more_saves_once_before_it_syncs, 0, COUNT_OF(copies))
+TEST(a_node_counts_as_given_up_until_it_has_synced)
 {
     struct toy *toy = given_up_at_offset_5000(0);
-    bool syncs = returns_and_syncs(toy, copies[_i].history, copies[_i].offset, copies[_i].has_keys);
-    ck_assert_int_eq(syncs, !copies[_i].saves);
-    /* Only a node with keys may log that it has no writes that its shard lacks. A node without keys
-     * cannot know: it may have lost them, or have deleted keys that the shard still has. */
-    ck_assert_int_eq(toy_trace_has(toy, ABSENT, "no writes"), syncs && copies[_i].has_keys);
-    toy->nodes[ABSENT].facts.set_aside_count += copies[_i].saves;
-    toy_facts(toy, ABSENT);
-    ck_assert(cluster_primary_is_checked(toy->nodes[ABSENT].core, 1));
+    ck_assert(returns_as_given_up(toy));
     toy_run(toy, 200);
     toy_crash(toy, ABSENT);
-    ck_assert(returns_and_syncs(toy, 'c', 9000, true));
+    ck_assert(returns_as_given_up(toy));
+    toy->nodes[ABSENT].facts.unchecked_connection = 0;
+    toy->nodes[ABSENT].facts.link_is_up = true;
+    toy_facts(toy, ABSENT);
+    ck_assert(!is_awaited(toy));
+    toy_run(toy, 200);
+    toy_crash(toy, ABSENT);
+    ck_assert(!returns_as_given_up(toy));
     toy_destroy(toy);
 }
 
-TEST(it_saves_after_a_day_an_acknowledgement_and_a_failover)
+TEST(a_rollback_is_reported_by_all_and_awaits_nobody)
+{
+    struct toy *toy = toy_settled(NODES, 3, 1);
+    struct cluster_order order = { .type = ORDER_NOTE_ROLLBACK, .offset = 5000 };
+    ck_assert_str_eq(toy_do(toy, ABSENT, order), "OK");
+    expect_silence(toy);
+    expect_shown(toy, 1);
+    const struct loss_record *loss = cluster_loss_at(toy->nodes[1].core, 0);
+    ck_assert(loss_record_is_rollback(loss));
+    ck_assert(slot_set_has(&loss->slots, 0));
+    ck_assert(!is_awaited(toy));
+    toy_destroy(toy);
+}
+
+TEST(it_counts_as_given_up_after_a_day_an_acknowledgement_and_a_failover)
 {
     struct toy *toy = given_up_at_offset_5000(DAY_MS - 1000);
     expect_shown(toy, 1);
@@ -133,10 +148,7 @@ TEST(it_saves_after_a_day_an_acknowledgement_and_a_failover)
     acknowledge(toy, 1);
     toy_crash(toy, 0);
     ck_assert_int_ge(toy_await(toy, SIBLING, 0, 20000), 0);
-    ck_assert(!returns_and_syncs(toy, 'a', 6000, true));
-    toy->nodes[ABSENT].facts.set_aside_count++;
-    toy_facts(toy, ABSENT);
-    ck_assert(cluster_primary_is_checked(toy->nodes[ABSENT].core, 1));
+    ck_assert(returns_as_given_up(toy));
     toy_destroy(toy);
 }
 
@@ -144,7 +156,7 @@ TEST(many_later_losses_do_not_displace_the_record_that_a_node_needs)
 {
     struct toy *toy = given_up_at_offset_5000(0);
     for (int i = 0; i < LOSS_RECORDS_MAX + 6; i++) record(toy, i % 3, NULL, 0);
-    ck_assert(!returns_and_syncs(toy, 'a', 6000, true));
+    ck_assert(returns_as_given_up(toy));
     expect_silence(toy);
     expect_shown(toy, LOSS_RECORDS_MAX);
     toy_destroy(toy);
@@ -259,11 +271,11 @@ TEST(a_new_copy_ends_the_reports_of_its_own_slots_and_time)
     toy_destroy(toy);
 }
 
-TEST(stored_records_are_read_again)
+static struct toy *started_on(const char *path)
 {
-    FILE *file = fopen(TESTS_DATA "/released/losses/nodes.conf", "re");
+    FILE *file = fopen(path, "re");
     ck_assert_ptr_nonnull(file);
-    char text[2048];
+    char text[8192];
     size_t size = fread(text, 1, sizeof(text), file);
     fclose(file);
     struct toy *toy = toy_create(1, 1);
@@ -271,6 +283,21 @@ TEST(stored_records_are_read_again)
     buffer_clear(&toy->nodes[0].disk);
     buffer_append(&toy->nodes[0].disk, bytes_of(text, size));
     toy_restart(toy, 0);
+    return toy;
+}
+
+TEST(a_stored_rollback_is_read_again)
+{
+    struct toy *toy = started_on(TESTS_DATA "/released/rollback/nodes.conf");
+    const struct loss_records *records = cluster_all_losses(toy->nodes[0].core);
+    ck_assert_uint_eq(records->count, 1);
+    ck_assert(loss_record_is_rollback(&records->items[0]));
+    toy_destroy(toy);
+}
+
+TEST(stored_records_are_read_again)
+{
+    struct toy *toy = started_on(TESTS_DATA "/released/losses/nodes.conf");
     /* The sample nodes.conf records two data losses. Only one counts, because the other is marked
      * as acknowledged. */
     ck_assert_uint_eq(cluster_loss_count(toy->nodes[0].core), 1);

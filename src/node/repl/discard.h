@@ -1,0 +1,28 @@
+/* Before a full sync replaces the data of a replica in a cluster: saves the writes that its primary
+ * lacks, as repl/rollback.h decides. */
+#ifndef EIR_NODE_REPL_DISCARD_H
+#define EIR_NODE_REPL_DISCARD_H
+
+#include "base/test_hooks.h"
+#include "node/core/service.h"
+
+struct tail_commands;
+
+struct discard {
+    struct tail_commands *tail; /* owned; the commands that are being collected, or NULL */
+    bool is_from_aof;
+    int64_t unreported_offset;       /* the end of discarded writes that need a record; 0: none */
+    bool TEST_FIELD(plants_silence); /* test bug: writes of a former primary go without a word */
+};
+
+/* Call this in each turn while the snapshot is complete. Returns true when it may replace the data:
+ * they need no saving, are saved, or cannot be. */
+bool discard_prepare(struct node *node, const struct snapshot_result *result, bool has_data);
+/* The full sync has failed, or is no longer wanted. */
+void discard_cancel(struct node *node);
+/* Returns `unreported_offset`, and clears it. */
+int64_t discard_take_unreported(struct node *node);
+
+extern const struct service discard_service;
+
+#endif
