@@ -146,6 +146,9 @@ bool cluster_has_data_record(const struct cluster *cluster);
 bool cluster_data_epoch(const struct cluster *cluster, struct data_epoch *epoch);
 /* My heartbeats say that no replica could take over. */
 bool cluster_lacks_successor(const struct cluster *cluster);
+/* Whether writes must wait, because a majority of the voters is late in answering this primary's
+ * heartbeats, and may be about to replace it. It is cheap enough for every turn. */
+bool cluster_awaits_voters(const struct cluster *cluster, time_ms now_ms);
 /* The facts' `unchecked_connection` leads to my primary. */
 bool cluster_primary_is_checked(const struct cluster *cluster, uint64_t connection);
 

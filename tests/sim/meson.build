@@ -225,7 +225,7 @@ pinned_seeds = [
   # Two primaries of a shard have one config epoch, and both restart.
   [['--no-consensus'], '522', 'rival-with-lease-ends-collision'],
   # An elected replica dies before most nodes know of its slots.
-  [['--no-consensus'], '529', 'owner-dies-unannounced'],
+  [['--no-consensus'], '116000007', 'owner-dies-unannounced'],
   # The only copy is a Valkey replica that has restarted, so it waits for an operator.
   [['--no-consensus'], '200913', 'operator-forces-restarted-valkey-replica'],
   # The MEET of a replica that was reset is lost in a partition.
@@ -242,8 +242,8 @@ pinned_seeds = [
   [['--outage', '--no-consensus', '--primaries', '3', '--replicas', '1'], '3371',
     'operator-forgets-dead-candidate'],
   # A successor wins and dies in a power cut. Its predecessor returns first, with missing data.
-  [['--outage', '--no-consensus', '--primaries', '3', '--replicas', '1'], '3304',
-    'predecessor-restarts-as-owner'],
+  [['--outage', '--no-consensus', '--primaries', '3', '--replicas', '1', '--timeout', '5000',
+    '--silence', '1032'], '3304', 'predecessor-restarts-as-owner'],
   # A replica takes its rebooted primary for a duplicate.
   [['--outage'], '3100428', 'unheard-replica-is-pinged-again'],
   # A primary that is still prepared for a cancelled group hears its successor, which is then lost.
@@ -279,7 +279,7 @@ pinned_seeds = [
   # With cluster-accept-loss no, a primary returns from a power loss with what its replica has.
   [[], '80506255', 'restarted-primary-equals-running-replica'],
   # Two primaries run as Valkey for a moment, and then reach only each other.
-  [[], '80601499', 'two-primaries-forget-group'],
+  [['--silence', '1004'], '80601499', 'two-primaries-forget-group'],
   # The only replica becomes Valkey while its primary is down. The witness needs that one's vote.
   [[], '80804299', 'primary-of-group-awaits-valkey'],
   # One of two classic voters has no lease, and a restarted primary has less than its replica.

@@ -20,6 +20,9 @@
 #define DIAL_MIN_MS    200
 #define DIAL_MAX_MS    1000
 #define WARN_PERIOD_MS 10000
+/* Writes wait when the voters' answers are this much later than usual. With the default interval
+ * of 333 ms between heartbeats, a primary writes for at most 433 ms after it was cut off. */
+#define OVERDUE_MS 100
 
 bool heartbeats_link_primaries(const struct cluster *cluster, const struct peer *peer)
 {
@@ -59,6 +62,11 @@ static time_ms waited_ms(const struct cluster *cluster, const struct peer *peer)
 static time_ms unheard_ms(const struct cluster *cluster, const struct peer *peer)
 {
     return MIN(waited_ms(cluster, peer), cluster->now_ms - peer->answered_ms);
+}
+
+static bool is_awaited_voter(const struct peer *peer)
+{
+    return peer_is_voter(peer) && peer->heartbeat.waiting_ms != 0;
 }
 
 static void note_wait(struct cluster *cluster, const struct peer *peer, time_ms wait_ms)
@@ -157,11 +165,23 @@ void heartbeats_on_hello(struct cluster *cluster, struct link *link, struct peer
 
 /* --- heartbeats and answers --- */
 
+/* A primary that can send but not receive names writes that its stalled stream does not deliver.
+ * It goes back to the last offset that was answered, and is then replaced as after a full cut. */
+static uint64_t offset_to_name(const struct cluster *cluster,
+                               const struct heartbeat_peer *heartbeat)
+{
+    uint64_t offset = cluster->successor.offset;
+    if (offset == HEARTBEAT_NO_SUCCESSOR || cluster->facts.is_stopping) return offset;
+    if (heartbeat->waiting_ms == 0 || heartbeat->answered_offset == 0) return offset;
+    return MIN(offset, heartbeat->answered_offset);
+}
+
 static void ask_responder(struct cluster *cluster, struct peer *peer)
 {
+    peer->heartbeat.asked_offset = offset_to_name(cluster, &peer->heartbeat);
     struct heartbeat question = { .asked_ms = cluster->now_ms,
                                   .is_extended = peer->has_heartbeats,
-                                  .successor_offset = cluster->successor.offset };
+                                  .successor_offset = peer->heartbeat.asked_offset };
     question.is_for_tenure =
         cluster->terms.tenure_token != 0 && peer_is_voter(peer) && peer->is_eir;
     if (question.is_for_tenure) question.tenure_token = cluster->terms.tenure_token;
@@ -189,6 +209,7 @@ static void on_welcome(struct cluster *cluster, struct peer *peer)
     if (heartbeat->link != NULL) link_close(cluster, heartbeat->link);
     heartbeat->link = heartbeat->trial;
     heartbeat->trial = NULL;
+    heartbeat->answered_offset = 0;
     renew_ordinary_link(cluster, peer);
     ask_responder(cluster, peer);
 }
@@ -199,14 +220,22 @@ static void on_answer(struct cluster *cluster, struct peer *peer, const struct h
      * says nothing about the network. */
     bool was_awake = answer->asked_ms >= cluster->heartbeats.awake_ms &&
                      cluster->now_ms <= cluster->heartbeats.due_ms + late_ms(cluster) / 4;
-    if (was_awake) note_wait(cluster, peer, cluster->now_ms - answer->asked_ms);
+    if (was_awake) {
+        time_ms wait_ms = cluster->now_ms - answer->asked_ms;
+        note_wait(cluster, peer, wait_ms);
+        /* The estimate rises step by step, so that one outage does not hide the next. */
+        peer->heartbeat.usual_ms = MIN(wait_ms, 2 * peer->heartbeat.usual_ms + CHECK_MIN_MS);
+    }
 
     bool is_busy = answer->busy_ms > late_ms(cluster);
     if (is_busy && !peer->heartbeat.is_busy)
         cluster_emit(cluster, EVENT_NODE_BUSY, .node = event_peer(peer));
     peer->heartbeat.is_busy = is_busy;
     if (waited_ms(cluster, peer) > late_ms(cluster)) restart_pending_connect(cluster, peer);
+    if (is_awaited_voter(peer) && cluster->heartbeats.awaited_voters > 0)
+        cluster->heartbeats.awaited_voters--;
     peer->heartbeat.waiting_ms = 0;
+    peer->heartbeat.answered_offset = peer->heartbeat.asked_offset;
     peer->data_received_ms = cluster->now_ms;
     cluster->mode->on_heartbeat(cluster, peer, answer);
     failure_on_life(cluster, peer);
@@ -269,6 +298,30 @@ static void judge(struct cluster *cluster, struct peer *peer)
     peer->heartbeat.is_wait_emitted = is_due;
 }
 
+/* Whether the voter's answer is overdue, and the last heartbeat that it has received may have named
+ * a successor. A cut-off primary soon names none, but the voters do not hear that. */
+static bool is_overdue(const struct cluster *cluster, const struct peer *voter, time_ms now_ms)
+{
+    const struct heartbeat_peer *heartbeat = &voter->heartbeat;
+    if (heartbeat->link == NULL || heartbeat->waiting_ms == 0) return false;
+    if (cluster_lacks_successor(cluster) && cluster->successor.named_ms < heartbeat->waiting_ms)
+        return false;
+    /* While only the heartbeat link hangs, each round asks on another link too (lease_ask). */
+    time_ms asked_ms = heartbeat->waiting_ms;
+    if (voter->answered_ms > asked_ms)
+        asked_ms = voter->answered_ms + cluster->promises.silence_ms / HEARTBEAT_ROUNDS;
+    return now_ms - asked_ms > heartbeat->usual_ms + OVERDUE_MS;
+}
+
+bool cluster_awaits_voters(const struct cluster *cluster, time_ms now_ms)
+{
+    if (cluster->heartbeats.awaited_voters == 0 || !peer_is_owner(cluster->me)) return false;
+    unsigned quorum = cluster_quorum(cluster), overdue = 0;
+    if (cluster->heartbeats.awaited_voters < quorum) return false;
+    VOTERS_EACH(cluster, peer) overdue += is_overdue(cluster, peer, now_ms);
+    return overdue >= quorum && !IS_PLANTED(cluster, PLANT_WRITES_UNANSWERED);
+}
+
 /* --- the clock --- */
 
 /* Returns when to send the next heartbeats. All nodes send at the same wall-clock times, so that a
@@ -315,15 +368,18 @@ void heartbeats_on_deadline(struct cluster *cluster)
     bool is_round = successor_review(cluster) || cluster->now_ms >= heartbeats->round_ms;
     if (is_round) {
         heartbeats->round_ms = next_round_ms(cluster);
+        successor_on_round(cluster);
         lease_on_voters_changed(cluster);
     }
     heartbeats->due_ms = cluster->now_ms + CHECK_MAX_MS;
+    heartbeats->awaited_voters = 0;
     PEERS_EACH(cluster, peer)
     {
         if (!promise_is_short(cluster, peer)) promise_close_grant(cluster, peer);
         if (is_asked(cluster, peer)) {
             time_ms due_ms = check_peer(cluster, peer, is_round);
             heartbeats->due_ms = MIN(heartbeats->due_ms, due_ms);
+            heartbeats->awaited_voters += is_awaited_voter(peer);
         } else {
             if (peer->heartbeat.dialed_ms != 0) renew_ordinary_link(cluster, peer);
             heartbeats_forget(cluster, peer);

@@ -19,6 +19,7 @@ struct heartbeats {
     time_ms deaf_ms;  /* the last time at which this node did not hear from a majority of voters */
     time_ms longest_wait_ms;
     time_ms warned_ms;
+    unsigned awaited_voters; /* how many voters have yet to answer a heartbeat */
 };
 
 /* These two functions say whether this node exchanges heartbeats with `peer`; struct mode selects

@@ -1,60 +1,69 @@
 /* The replication offsets that a primary sends in its heartbeats. Voters use them to tell whether
  * the primary's replicas are up to date.
  *
- * A primary has a successor if a replica that could take over has acknowledged the primary's offset
- * of two seconds ago. Without a successor, the node timeout determines how long the primary may be
+ * A primary has a successor if a replica that could take over sends acknowledgements. These come
+ * only once a second, so the voters ask the replica itself whether it has the offset that the
+ * primary has named. Without a successor, the node timeout determines how long the primary may be
  * silent (verdict.c) and how long its lease lasts (promise.c). */
 #include "cluster/liveness/rules.h"
 
-/* How far behind an up-to-date replica may be: it acknowledges once a second, and may lag by
- * another second. */
-#define CURRENT_MS 2000
-#define SAMPLE_MS  (CURRENT_MS / (OFFSET_SAMPLES - 2))
-
 void successor_init(struct cluster *cluster)
 {
-    cluster->successor = (struct successor){ .offset = HEARTBEAT_NO_SUCCESSOR };
+    cluster->successor =
+        (struct successor){ .offset = HEARTBEAT_NO_SUCCESSOR, .round_offset = UINT64_MAX };
 }
 
-/* Samples this primary's replication offset, to know later what the offset was CURRENT_MS ago.
- * Keeps the newest sample that is at least that old, and all younger samples. */
-static void take_sample(struct cluster *cluster)
+/* Returns where this node's last write ends. A replica that lacks only later PINGs has all data. */
+static uint64_t written_offset(const struct cluster *cluster)
+{
+    ensure(cluster->facts.control_size <= cluster->facts.offset);
+    return cluster->facts.offset - cluster->facts.control_size;
+}
+
+/* Sets the offsets that make a replica up to date. Under load a heartbeat overtakes the stream, and
+ * a replica that is milliseconds behind must not wait for the node timeout. So it may lack a third
+ * of the bytes since the previous heartbeats. A single write is still needed whole, and under a
+ * steady load the replica lacks at most 4/3 of a heartbeat interval: 444 ms by default.
+ *
+ * After a crash without an AOF, waiting brings no write back. The replica may then lack what the
+ * primary writes in a heartbeat timeout; a greater loss is worth a wait and a report. */
+static void name_offsets(struct cluster *cluster)
 {
     struct successor *successor = &cluster->successor;
-    struct offset_sample *samples = successor->samples;
-    unsigned gone = 0, count = successor->sample_count;
-    while (gone + 1 < count && samples[gone + 1].at_ms <= cluster->now_ms - CURRENT_MS) gone++;
-    count -= gone;
-    memmove(samples, samples + gone, count * sizeof(*samples));
-    if (count == 0 || cluster->now_ms - samples[count - 1].at_ms >= SAMPLE_MS) {
-        ensure(count < OFFSET_SAMPLES);
-        samples[count++] = (struct offset_sample){ cluster->facts.offset, cluster->now_ms };
-    }
-    successor->sample_count = count;
+    uint64_t written = written_offset(cluster);
+    uint64_t recent = written - MIN(successor->round_offset, written);
+    /* A primary that is shutting down waits for its stream, and its files may have all writes. */
+    if (cluster->facts.is_stopping) recent = 0;
+    successor->offset = written - recent / 3;
+    ensure(successor->offset != HEARTBEAT_NO_SUCCESSOR);
+    successor->crash_offset =
+        recent == 0 ? 0 : written - MIN(HEARTBEAT_ROUNDS * recent, written - 1);
 }
 
 bool successor_review(struct cluster *cluster)
 {
     struct successor *successor = &cluster->successor;
-    const struct cluster_facts *facts = &cluster->facts;
     if (!peer_is_owner(cluster->me)) return false;
-    take_sample(cluster);
-    uint64_t offset = MIN(successor->samples[0].offset, facts->offset);
     bool had_one = successor->offset != HEARTBEAT_NO_SUCCESSOR;
-    bool has_one = facts->has_successor && facts->successor_offset >= offset;
+    bool has_one = cluster->facts.has_successor;
     /* A primary's heartbeats tell the voters whether a replica could take over. While none could,
      * the primary has a longer lease. Do not begin to announce such a replica while the voters are
      * unreachable: they would not hear it, and the longer lease would end. */
     if (!had_one && cluster->heartbeats.deaf_ms == cluster->now_ms) has_one = false;
-    /* When this primary is shutting down, a replica may take over only if it has every write.
-     * Otherwise the failover would discard writes that may be safe in the primary's own files. */
-    if (facts->is_stopping) offset = facts->offset;
-    ensure(offset != HEARTBEAT_NO_SUCCESSOR);
-    successor->offset = has_one ? offset : HEARTBEAT_NO_SUCCESSOR;
+    if (has_one)
+        name_offsets(cluster);
+    else
+        successor->offset = HEARTBEAT_NO_SUCCESSOR;
+    if (had_one || has_one) successor->named_ms = cluster->now_ms;
     /* When no replica is fit to take over any more, send the voters a PONG with this primary's
      * current offset. No verdict depends on it: the heartbeats name that offset too. */
     if (had_one && !has_one) cluster->pong_to_voters = true;
     return has_one != had_one;
+}
+
+void successor_on_round(struct cluster *cluster)
+{
+    if (peer_is_owner(cluster->me)) cluster->successor.round_offset = written_offset(cluster);
 }
 
 bool cluster_lacks_successor(const struct cluster *cluster)
@@ -67,6 +76,7 @@ uint64_t successor_present_offset(const struct cluster *cluster)
     /* A primary that has not served since its start reports no replication offset, so that the
      * voters keep the offset that it reported when it last served. */
     bool serves = cluster->shown.is_data_checked && !cluster->shown.is_data_lost;
-    bool is_needed = cluster->options.has_aof || cluster_lacks_successor(cluster);
-    return peer_is_owner(cluster->me) && serves && is_needed ? cluster->facts.offset : 0;
+    if (!peer_is_owner(cluster->me) || !serves) return 0;
+    bool needs_all = cluster->options.has_aof || cluster_lacks_successor(cluster);
+    return needs_all ? written_offset(cluster) : cluster->successor.crash_offset;
 }

@@ -7,19 +7,14 @@
 
 struct cluster;
 
-#define OFFSET_SAMPLES 12
-
-/* A primary's recent replication offsets, oldest first. They show whether a replica is current
- * enough to be its successor. */
 struct successor {
-    struct offset_sample {
-        uint64_t offset;
-        time_ms at_ms;
-    } samples[OFFSET_SAMPLES];
-    unsigned sample_count;
     /* The offset that a replica needs to replace this primary, as the primary's heartbeats now
      * announce it. */
     uint64_t offset;
+    uint64_t crash_offset; /* a lower one that suffices after a crash without an AOF; 0: none */
+    /* Where the last write ended at the previous round of heartbeats; UINT64_MAX: unknown. */
+    uint64_t round_offset;
+    time_ms named_ms; /* until when the heartbeats have named a successor; 0: they never have */
 };
 
 /* Resets the tracking of whether a replica could take over from this node. Call it at startup, and
@@ -28,8 +23,10 @@ void successor_init(struct cluster *cluster);
 /* Updates what this primary's heartbeats say about whether a replica could take over. Returns true
  * if that answer has changed. */
 bool successor_review(struct cluster *cluster);
-/* Returns this primary's current replication offset if a replica must have reached it to take over
- * after a crash. Returns 0 if the replica only needs the primary's offset of two seconds ago. */
+/* Call it after the review that precedes a round of heartbeats. */
+void successor_on_round(struct cluster *cluster);
+/* Returns the offset that a replica needs to take over after a crash of this primary, or 0 if that
+ * is the successor's offset. */
 uint64_t successor_present_offset(const struct cluster *cluster);
 
 #endif

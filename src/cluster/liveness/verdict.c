@@ -42,8 +42,11 @@ struct failover_verdict failover_decide(const struct failover_facts *facts)
     if (facts->replica_offset < needed) return verdict(FAILOVER_REPLICA_BEHIND, due_ms);
     /* Delay the failover until the replication link from the crashed primary has closed. While it
      * is open, the writes since the primary's last heartbeat may still be on their way to the
-     * replica. */
-    if (facts->has_crashed && facts->named.present != 0 && facts->is_link_open)
+     * replica. A primary that asks for less after a crash than after silence has no AOF to keep
+     * them. */
+    bool asks_less = facts->named.successor != HEARTBEAT_NO_SUCCESSOR &&
+                     facts->named.present < facts->named.successor;
+    if (facts->has_crashed && facts->named.present != 0 && !asks_less && facts->is_link_open)
         return verdict(FAILOVER_LINK_OPEN, due_ms);
     if (!facts->has_crashed && facts->now_ms <= facts->silence_due_ms)
         return verdict(FAILOVER_SILENCE_TIMEOUT, facts->silence_due_ms);

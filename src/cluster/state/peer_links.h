@@ -12,7 +12,11 @@ struct heartbeat_peer {
     struct link *link;  /* the heartbeat link to the peer, or NULL; owned by cluster->links */
     struct link *trial; /* a link that is connecting to replace `link`; owned by cluster->links */
     time_ms dialed_ms;
-    time_ms waiting_ms;   /* when the wait for the peer's heartbeat answer began; 0: not waiting */
+    time_ms waiting_ms; /* when the wait for the peer's heartbeat answer began; 0: not waiting */
+    time_ms usual_ms;   /* how long the peer usually takes to answer a heartbeat */
+    /* The successor's offset in the last heartbeat to the peer, and in the last one that it has
+     * answered; 0: none. */
+    uint64_t asked_offset, answered_offset;
     bool is_busy;         /* the peer's last heartbeat answer reported a blocked event loop */
     bool is_wait_emitted; /* EVENT_FAILURE_DELAYED was emitted since the peer last answered */
 };

@@ -15,6 +15,7 @@ enum cluster_plant {
     PLANT_PROMISE_TOO_SHORT,  /* test bug: a voter honours a lease grant for half of its time */
     PLANT_BUSY_RENEWS_LEASE,  /* test bug: a lease does not run down during a long command */
     PLANT_VOTE_AFTER_RESTART, /* test bug: a restarted voter ignores its earlier lease grants */
+    PLANT_WRITES_UNANSWERED,  /* test bug: a cut-off primary writes until its lease ends */
 
     /* Deliberate bugs, for tests only, in the primaries' leases in consensus mode. */
     /* Test bug: a restarted voter confirms at once that an old primary's lease has run out. */

@@ -49,6 +49,10 @@ static const struct wait_row rows[WAIT_REASON_COUNT] = {
         .name = "lease", .decided_by = "decide_cluster",
         .timeout = TIMEOUT_FAILS, .error = error_cluster_down,
         .summary = "The primary has no valid lease and expects the voters to renew it." },
+    [WAIT_VOTERS] = {
+        .name = "voters", .stops = CMD_WRITE, .pauses = PAUSES_DATA,
+        .summary = "Most voters have not answered a heartbeat, so a failover could lose the "
+                   "write." },
     [WAIT_AOF_BACKLOG] = {
         .name = "aof_backlog", .stops = CMD_WRITE,
         .summary = "The AOF is too far behind the writes, or its base file is being written." },

@@ -285,11 +285,22 @@ static bool has_stale_data(const struct node *node)
     return node->clock.now_ms - view.last_io_ms >= node->config->repl_timeout_s * 1000;
 }
 
+/* A primary that has lost the voters keeps its lease for a while, and its successor would lack
+ * what it writes meanwhile. Commands wait rather than replies: they have not run, and so can still
+ * be redirected. When the lease ends, its own wait and error take over. */
+static bool awaits_voters(const struct node *node, const struct permit *permit)
+{
+    time_ms now_ms = node->clock.now_ms;
+    if (node->cluster == NULL || !permit->needs_lease || permit->is_replica) return false;
+    return permit_has_lease(permit, now_ms) && cluster_awaits_voters(node->cluster, now_ms);
+}
+
 void permit_refresh_cheap(struct node *node)
 {
     struct permit *permit = engine_permit(node->engine);
     permit->lacks_replicas = !primary_may_write(node->primary, node->clock.now_ms);
     permit->is_stale = !node->config->replica_serve_stale_data && has_stale_data(node);
+    wait_switch(node->engine, WAIT_VOTERS, awaits_voters(node, permit));
     note_lease_refusal(node, permit);
     if (node->config->cluster_slot_stats_enabled)
         engine_count_slots_for(node->engine, primary_count_online(node->primary));

@@ -120,6 +120,24 @@ static void report_loss(struct deep *deep, unsigned number, const char *what)
     buffer_fini(&holders);
 }
 
+/* "A failover loses at most half a second of acknowledged writes while the replica keeps up"
+ * (docs/internals/guarantees.md). The bound grows with a heartbeat timeout above the default. */
+static bool is_beyond_bound(const struct deep *deep, const struct write *write)
+{
+    const struct ledger *ledger = deep->ledger;
+    if (!(ledger->bounded & NODE_BIT(write->author.who))) return false;
+    /* Consensus mode has heartbeats even without a heartbeat timeout, by the node timeout. */
+    time_ms silence_ms = deep->options.silence_timeout_ms;
+    time_ms bound_ms = MAX(500, (silence_ms > 0 ? silence_ms : deep->options.node_timeout_ms) / 4);
+    for (unsigned i = 0; i < ledger_write_count(ledger); i++) {
+        const struct write *other = ledger_write_at(ledger, i);
+        if (other->found == 0 && may_be_lost(ledger, other) &&
+            other->acknowledged_ms - write->acknowledged_ms > bound_ms)
+            return true;
+    }
+    return false;
+}
+
 static void audit_missing(struct deep *deep, unsigned number)
 {
     struct ledger *ledger = deep->ledger;
@@ -134,7 +152,9 @@ static void audit_missing(struct deep *deep, unsigned number)
     case WRITE_REFUSED:
     case WRITE_GONE: break;
     case WRITE_ACKNOWLEDGED:
-        if (exempt_if(EXEMPT_UNCONFIRMED_WRITE, may_be_lost(ledger, write)))
+        if (is_beyond_bound(deep, write))
+            report_loss(deep, number, "over half a second of writes");
+        else if (exempt_if(EXEMPT_UNCONFIRMED_WRITE, may_be_lost(ledger, write)))
             ledger->counts.lost_unconfirmed++;
         /* Tolerate the loss of a write that no node is expected to hold any more: its slot moved,
          * and all nodes of the new shard restarted. */
@@ -202,7 +222,7 @@ static void close_period(struct deep *deep)
         else if (write->state != WRITE_REFUSED)
             write->state = WRITE_GONE;
     }
-    ledger->failed = ledger->ended = 0;
+    ledger->failed = ledger->bounded = ledger->ended = 0;
     ledger->forced_group = GROUP_COUNT;
     ledger->moves_by_keys = ledger->is_rolling = false;
     ledger->has_void_leases = ledger->has_lost_voters = false;

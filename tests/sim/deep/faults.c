@@ -2,10 +2,12 @@
  * kinds, which need no setup. */
 #include "faults.h"
 
+#include "cluster/view.h"
 #include "commits.h"
 #include "copies.h"
 #include "ledger.h"
 #include "look.h"
+#include "node/core/state.h"
 #include "operator.h"
 #include "sync_client.h"
 
@@ -31,12 +33,24 @@ void fault_expect_service(struct deep *deep, unsigned slot, node_set away)
                      left);
 }
 
+/* Whether the voters may replace this primary after the heartbeat timeout. */
+static bool names_successor(const struct deep *deep, unsigned primary)
+{
+    if (deep->nodes[primary].node == NULL) return false;
+    const struct cluster *cluster = deep->nodes[primary].node->cluster;
+    struct lease_view lease;
+    cluster_lease_view(cluster, &lease);
+    return lease.by_heartbeat > 0 && !cluster_lacks_successor(cluster);
+}
+
 /* Applies the fault to a primary. Its slot must be served afterwards: either the primary keeps its
  * lease, or a replica replaces it. */
 static void harm_primary(struct deep *deep, struct episode *episode)
 {
     bool has_replica = look_replicas(deep, episode->primary) != 0;
+    bool is_bounded = deep->ledger->failed == 0 && names_successor(deep, episode->primary);
     harm_apply(deep, episode->fault->harm, episode->primary);
+    if (is_bounded) deep->ledger->bounded = NODE_BIT(episode->primary);
     deep_run(deep, harm_draw_duration(deep));
     if (!has_replica || prng_chance(&deep->prng, 1, 2)) return;
     fault_expect_service(deep, episode->slot, NODE_BIT(episode->primary));

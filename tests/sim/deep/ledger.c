@@ -168,6 +168,7 @@ void ledger_served(struct deep *deep, unsigned group, struct author author, time
 void ledger_excuse(struct deep *deep, node_set nodes)
 {
     deep->ledger->failed |= nodes;
+    deep->ledger->bounded = 0;
 }
 
 void ledger_give_up(struct deep *deep, node_set nodes)

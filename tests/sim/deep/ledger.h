@@ -94,6 +94,9 @@ struct ledger {
     } writers[GROUP_COUNT];
     /* Nodes that have failed since the last audit; their unconfirmed writes may be lost. */
     node_set failed;
+    /* The primary whose failure is the only fault since the last audit, if it had a successor and
+     * sent heartbeats. Its lost writes must all be from one short moment. */
+    node_set bounded;
     node_set ended; /* nodes whose process has ended at least once since the last audit */
     /* For each group of keys: its keys have at some time been migrated one by one. */
     bool was_split[GROUP_COUNT];

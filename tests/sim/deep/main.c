@@ -71,6 +71,8 @@ static const struct plant {
       .switch_offset = offsetof(struct history_plan, snapshot_iterators_miss) },
     { "expired-hold", NULL, "gap in a cut",
       .switch_offset = offsetof(struct history_plan, counts_expired_hold) },
+    { "writes-unanswered", NULL, "over half a second of writes lost",
+      .cluster_plant = PLANT_WRITES_UNANSWERED },
     { "source-resumes", NULL, "two writers", .cluster_plant = PLANT_SOURCE_RESUMES },
     { "target-discards", NULL, "moved key lost", .cluster_plant = PLANT_TARGET_DISCARDS },
     { "source-revision", NULL, "moved key lost", .cluster_plant = PLANT_SOURCE_REVISION },

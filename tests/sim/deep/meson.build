@@ -78,6 +78,10 @@ deep_runs = {
   'a successor that restarts': ['--only', 'successor-restarts', '--histories', '6'],
   'an heir that restarts': ['--only', 'heir-restarts', '--histories', '4'],
   'a move in an abandoned group': ['--only', 'move-in-doubt', '--point', '5', '--histories', '3'],
+  'a stalled stream': ['--script', 'stalled-stream', '--histories', '4'],
+  'a stalled stream in classic mode': ['--script', 'stalled-stream-classic', '--histories', '4'],
+  'finds writes without voters': ['--only', 'cut', '--histories', '30', '--plant',
+    'writes-unanswered'],
   'finds an endless wait': ['--outage', '--histories', '30', '--plant', 'old-copy-waits'],
   'finds a primary that is given up': ['--outage', '--histories', '30', '--plant',
     'restarted-replica-wins'],
@@ -103,6 +107,7 @@ deep_runs = {
   'synchronous histories in standalone client mode': ['--sync', '--standalone', '--histories', '4'],
   'synchronous histories while the shape changes': ['--sync', '--shape', '--histories', '3'],
 }
+planned_or_cut = ['--proxy', '--only', 'maintenance,failover,shutdown,rolling-restart,cut']
 # Seeds that have once found a bug: the name, the options, the seed, and the coverage mark that the
 # history must reach (tests/hooks/marks.h). A seed that has drifted is replaced by a script below.
 pinned_seeds = [
@@ -120,10 +125,10 @@ pinned_seeds = [
     'empty-shard-lacks-primary'],
   ['a planned failover just after an outage', ['--proxy'], '1799085322709',
     'new-primary-after-outage'],
-  ['maintenance just after an outage', ['--proxy'], '1799085323454', 'new-primary-after-outage'],
+  ['maintenance just after an outage', planned_or_cut, '3', 'new-primary-after-outage'],
   ['a new node has a hop to a primary that loses power', ['--proxy', '--only', 'first-slot,storm'],
     '2', 'hop-to-confirmed-process'],
-  ['SPUBLISH reaches a primary that has just stepped down', ['--proxy'], '1799093897517',
+  ['SPUBLISH reaches a primary that has just stepped down', planned_or_cut, '2',
     'hop-publishes-at-replica'],
   ['a member answers a probe while its bus is cut', ['--proxy'], '1799095100992',
     'question-after-answered-probe'],

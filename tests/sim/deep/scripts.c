@@ -735,6 +735,25 @@ static void stalled_disks(struct deep *deep, struct episode *episode)
     stall_disks(deep, NODE_BIT(primary), false);
 }
 
+/* A replica's link stalls for a second, and then its primary for longer than the heartbeat timeout.
+ * A failover would lose that second. */
+static void stalled_stream(struct deep *deep, struct episode *episode)
+{
+    unsigned primary = episode->primary;
+    deep_cut(deep, NODE_BIT(primary), look_replicas(deep, primary), CUT_DATA);
+    for (unsigned i = 0; i < 20; i++) {
+        unsigned key = episode->group * KEYS_A_GROUP, number = ledger_sent(deep, key, false);
+        const char *reply =
+            operator_ask(deep, primary, "APPEND %s " TOKEN_FORMAT, deep->ledger->keys[key], number);
+        if (reply[0] != ':') deep_violate(deep, "no service: a stalled replica delays writes");
+        ledger_acknowledged(deep, number, look_author(deep, primary), strtoul(reply + 1, NULL, 10));
+        deep_run(deep, 50);
+    }
+    /* The primary is not excused, so the audit demands every write. */
+    deep_stop(deep, primary, 4000);
+    deep_run(deep, 4000);
+}
+
 /* ---- the group ---- */
 
 static enum cluster_mode mode_of(struct deep *deep, unsigned who)
@@ -833,6 +852,7 @@ static void lost_commit(struct deep *deep, struct episode *episode)
 #define CONSENSUS   .has_consensus = true
 #define SYNCHRONOUS CONSENSUS, .has_sync_clients = true, .sync_copies = 2
 #define SYNCED_AOF  .has_aof = true, .syncs_always = true
+#define USUAL_TIMES .node_timeout_ms = 15000, .silence_timeout_ms = 2000
 #define LONG_LEASE  .node_timeout_ms = 6000, .silence_timeout_ms = 2800
 
 /* clang-format off */
@@ -863,6 +883,8 @@ const struct script scripts[] = {
     { { "old-header", old_header }, { .node_timeout_ms = 6000, .silence_timeout_ms = 1000 } },
     { { "late-hand-over", late_hand_over }, { CONSENSUS, LONG_LEASE, .replicas = 2 } },
     { { "stalled-disks", stalled_disks }, { CONSENSUS, .has_aof = true } },
+    { { "stalled-stream", stalled_stream }, { CONSENSUS, USUAL_TIMES } },
+    { { "stalled-stream-classic", stalled_stream }, { USUAL_TIMES } },
     { { "cut-during-switch", cut_during_switch }, { .shards = 2, .replicas = 2 } },
     { { "late-list", late_list }, { CONSENSUS, .shares = true, .shards = 1, .replicas = 2 } },
     { { "lost-commit", lost_commit }, { CONSENSUS, .has_aof = true, .shards = 1, .replicas = 2 } },

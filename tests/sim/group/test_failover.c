@@ -110,9 +110,24 @@ START_TEST(a_primary_that_reaches_only_the_leader_is_replaced_soon)
     struct sim *sim = shape_at_default_timeouts(
         (struct sim_options){ .primaries = 5, .replicas = 1 + (unsigned)_i % 2 }, _i);
     unsigned primary = sim_leader(sim) == 0 ? 1 : 0;
+    sim->options.no_writes = true; /* the replicas stay up to date */
+    sim_run(sim, 1000);
     leave_only_the_leader(sim, primary, 200 * _i);
     expect_within(sim, writer_of(sim, 3277 * primary) != NOBODY && !sim_is_primary(sim, primary),
                   6000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+START_TEST(a_replica_that_lacks_a_second_of_writes_waits_for_the_node_timeout)
+{
+    struct sim *sim =
+        shape_at_default_timeouts((struct sim_options){ .primaries = 5, .replicas = 1 }, _i);
+    unsigned primary = sim_leader(sim) == 0 ? 1 : 0;
+    leave_only_the_leader(sim, primary, 1000);
+    sim_run(sim, 12000);
+    ck_assert(!sim_is_primary(sim, REPLICA(primary, 0)));
+    expect_within(sim, sim_is_primary(sim, REPLICA(primary, 0)), 12000);
     heal_and_finish(sim, sim_has_consensus);
 }
 END_TEST
@@ -735,6 +750,8 @@ int main(void)
     tcase_add_loop_test(tcase, a_partial_partition_that_lasts_leaves_one_writer, 1, 4);
     tcase_add_loop_test(tcase, a_primary_that_the_leader_does_not_hear_keeps_its_majority, 1, 4);
     tcase_add_loop_test(tcase, a_primary_that_reaches_only_the_leader_is_replaced_soon, 0, 8);
+    tcase_add_loop_test(tcase, a_replica_that_lacks_a_second_of_writes_waits_for_the_node_timeout,
+                        0, 3);
     tcase_add_loop_test(
         tcase, a_replica_that_is_behind_waits_for_a_current_one_that_hangs_at_a_crash, 1, 9);
     tcase_add_loop_test(tcase, a_replica_that_has_waited_in_vain_for_a_current_one_reports_the_loss,
