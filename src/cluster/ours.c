@@ -18,7 +18,7 @@
  *   eir-rescue      its vote for a rescue of that group
  *   eir-durable     processes whose acknowledged writes the files hold (group/durability.c)
  *   eir-tenures     what it last knew of each primary, and whether it runs (group/tenure_watch.c)
- *   eir-ages        how long shards have had leases while a replica had no stream
+ *   eir-ages        the nodes that have missed writes of their shard
  *   eir-loading     "yes": it loads its files (group/crashed_load.c)
  *   eir-sync        cluster-sync-copies and cluster-sync-default (group/sync_settings.c)
  *   eir-pair        the cluster's role as an active or a standby cluster (group/pair_record.c)

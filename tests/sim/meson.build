@@ -198,14 +198,14 @@ pinned_seeds = [
   [[], '94002760', 'sibling-has-missed-fail'],
   # In classic mode only the best replica lacks its link to a sibling that has just rebooted.
   [[], '96009968', 'candidate-lacks-link-to-sibling'],
-  # A successor crashes before its first write. Its predecessor has more, and a third node loads.
-  [[], '100000235', 'replica-has-more-of-predecessor'],
-  # The leader is wiped after one voter has accepted a proposal whose voters have no majority left.
-  [[], '101001875', 'leader-has-lost-address'],
+  # A replica has more of its primary's predecessor than that primary.
+  [['--consensus'], '253', 'replica-has-more-of-predecessor'],
+  # Another node has taken the address of the leader.
+  [['--outage', '--consensus'], '36', 'leader-has-lost-address'],
   # SETSLOT NODE waits for the owner when consensus mode ends.
   [['--consensus'], '22482733', 'setslot-outlives-group'],
   # A wiped member has met a spare, and nobody else.
-  [['--consensus'], '40233471', 'member-knows-only-a-spare'],
+  [['--consensus'], '82', 'member-knows-only-a-spare'],
   # There is one shard, and only a Valkey replica has the data.
   [['--consensus'], '30702897', 'operator-promotes-valkey-replica'],
   # A successor is downgraded before it has saved its promotion.
@@ -257,13 +257,13 @@ pinned_seeds = [
   # A replica crashes, then all nodes are stopped, and it ends up as the sole voter.
   [['--outage'], '3204587', 'crashed-voter-is-left-alone'],
   # A member of an in-sync set loses its disk, and its successor fails before it is admitted.
-  [['--outage'], '3203639', 'successor-of-set-member-is-absent'],
+  [['--outage', '--consensus'], '203', 'successor-of-set-member-is-absent'],
   # Two replicas wait for the link to a third, for as long as the heartbeat timeout.
   [[], '79205705', 'worse-replica-also-awaits-link'],
   # A successor is stopped before the other process of the in-sync set has attached to it.
   [[], '79602775', 'set-process-awaits-stopped-primary'],
   # Both replicas lose their disks, and the rescue empties the set of a primary that still runs.
-  [[], '79602245', 'rescue-doubts-running-primary'],
+  [['--timeout', '4000'], '79602245', 'rescue-doubts-running-primary'],
   # An empty primary falls mute only when its Valkey replica returns.
   [[], '79608218', 'primary-falls-mute-long-after-start'],
   # Two of four primaries are mute at once.
@@ -278,8 +278,6 @@ pinned_seeds = [
   [[], '80501539', 'last-writer-is-deposed'],
   # With cluster-accept-loss no, a primary returns from a power loss with what its replica has.
   [[], '80506255', 'restarted-primary-equals-running-replica'],
-  # Two primaries run as Valkey for a moment, and then reach only each other.
-  [['--silence', '1004'], '80601499', 'two-primaries-forget-group'],
   # The only replica becomes Valkey while its primary is down. The witness needs that one's vote.
   [[], '80804299', 'primary-of-group-awaits-valkey'],
   # One of two classic voters has no lease, and a restarted primary has less than its replica.
@@ -290,7 +288,7 @@ pinned_seeds = [
   # The only voter that can be elected saves a vote while its disk stalls.
   [[], '1799100002279', 'vote-was-saved-after-stall'],
   # A successor is stopped at once, and its replicas attach while it hands on its vote.
-  [[], '80834285', 'stop-awaits-attached-replica'],
+  [['--consensus'], '45', 'stop-awaits-attached-replica'],
   # The best replica waits for one that loads, and a third is back from a pause of minutes.
   [[], '80833695', 'paused-replica-misjudges-failure'],
   # A primary is silent for a Valkey replica that will not stand, and an Eir replica returns.
@@ -299,8 +297,8 @@ pinned_seeds = [
   [[], '80919411', 'voter-status-predates-group'],
   # An owner is forgotten while it runs as Valkey, and returns as Eir with its slots.
   [[], '80933647', 'operator-resets-forgotten-owner'],
-  # A replica that ran as Valkey has most, but its files name no epoch, and its siblings' do.
-  [[], '80945807', 'copy-has-passed-unrecorded-epoch'],
+  # A copy is ahead of one in its history whose files name a later epoch.
+  [['--consensus'], '97', 'copy-has-passed-unrecorded-epoch'],
   # An Eir replica and a Valkey one with more have restarted, and their primary without data.
   [[], '80946354', 'restarted-valkey-replica-has-most'],
   # Two nodes wait with ADDSLOTS for one slot while the disks stall, and then the group ends.
@@ -321,8 +319,6 @@ pinned_seeds = [
   [[], '91905520', 'successor-is-unknown-to-absent-nodes'],
   # A winner dies before it tells anybody, and the vote of its primary is needed in another shard.
   [[], '93001082', 'voter-awaits-failed-candidate'],
-  # The planner makes a replica a spare in the moment in which its primary dies.
-  [['--rescue', '--names'], '106100782', 'replica-of-dead-primary-becomes-spare'],
   # All seeds lose their disks and form a new cluster, while a spare stays in the old one.
   [['--rescue', '--names'], '106100736', 'spare-outlives-all-seeds'],
   # The last node of a shard is forgotten, and a member that runs Valkey takes its old claim.

@@ -168,10 +168,12 @@ class StaysDown(Judged):
         self.expect(self.down(*hits, Hit(SECOND, HANG, 20, 30)), None)
         self.expect(self.down(*hits), None)
 
-    def test_a_failed_primary_counts_only_if_every_copy_is_too_old(self):
+    def test_a_failed_primary_counts_only_if_every_copy_has_missed_writes(self):
         hits = gone(PRIMARY, start=300), Hit(FIRST, CRASH, 20, 310)
-        self.expect(self.down(*hits, Hit(SECOND, CRASH, 20, 310)), "too old")
-        self.expect(self.down(*hits, Hit(SECOND, CRASH, 100, 310)), None)
+        for start, price in (290, "missed writes"), (300, None):
+            case = self.down(*hits, Hit(SECOND, CRASH, start, 310))
+            case.eir.writes += wrote(PRIMARY, 280, 300)
+            self.expect(case, price)
 
     def test_a_failure_that_no_voter_has_seen_looks_like_a_stop(self):
         hits = gone(PRIMARY, CRASH), Hit(FIRST, CRASH, 20, 30)
@@ -189,8 +191,8 @@ class StaysDown(Judged):
         case.eir.writes += wrote(FIRST, 20, 25)
         return case
 
-    def test_a_successor_that_has_failed_is_no_price(self):
-        self.expect(self.lose_successor(POWER), None)
+    def test_a_successor_that_has_failed_is_a_price_if_it_has_taken_writes(self):
+        self.expect(self.lose_successor(POWER), "successor is lost")
 
     def test_a_stopped_successor_counts_only_if_valkey_has_kept_its_primary(self):
         case = self.lose_successor(STOP)

@@ -103,7 +103,7 @@ bool election_may_stand(const struct cluster *cluster);
 bool election_is_draining(const struct cluster *cluster);
 /* The recovery has chosen a replica whose data are too old for that: age counts no more. */
 void election_waive_age(struct cluster *cluster, bool is_waived);
-/* `is_recent`: the voters have counted an age within the limit, which replaces the replica's own.
+/* `is_recent`: the voters know of no write that this replica has missed, so it has no age.
  * `is_stopped`: the primary was stopped, and keeps files. A replica that has never caught up then
  * counts as restarted: otherwise a mere series of stops and starts would lose writes. */
 void election_note_age(struct cluster *cluster, bool is_recent, bool is_stopped);

@@ -8,7 +8,7 @@
  *   5  one lags; the primary is back, and there is   the node timeout
  *      a copy; or none, and no node keeps files
  *   6  anything else                                 for ever; a minute if the primary has
- *                                                    failed, and the best copy is recent
+ *                                                    failed, and the best copy missed no write
  *
  * Row 6 has no other bound because a node that was stopped may have everything, and its operator
  * may take any time to start it. A shard with an in-sync set has promised more, and gives up no

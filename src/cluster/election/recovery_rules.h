@@ -37,7 +37,7 @@ struct copy {
     bool is_complete;
     bool is_eligible;    /* the node is a replica that may be a candidate in an ordinary election */
     bool is_up_to_date;  /* the replica's data are recent enough for a fast failover */
-    bool is_recent;      /* the node's data are within the age limit, as the voters measure age */
+    bool is_recent;      /* the voters know of no write that the node has missed */
     bool may_stand;      /* the node can be promoted automatically */
     bool needs_election; /* the node is a Valkey replica: it needs its primary marked FAIL */
 };
@@ -47,9 +47,7 @@ struct copy {
 struct voter_answers {
     unsigned count, majority;
     struct tenure_report reports[VOTERS_MAX]; /* each voter's report on the absent primary */
-    /* How far out of date the data of the candidate for promotion are. Each voter measures this
-     * time, and the highest value is taken. */
-    time_ms age_ms;
+    bool has_missed_writes; /* some voter knows that the candidate for promotion lacks writes */
 };
 
 struct recovery_case {

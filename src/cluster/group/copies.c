@@ -401,7 +401,7 @@ static void describe_me(const struct cluster *cluster, struct copy *copy)
 static bool is_recent(const struct cluster *cluster, const struct peer *peer)
 {
     struct voter_answers answers = voter_answers_about(cluster, &peer->id);
-    return answers.count > 0 && answers.age_ms <= candidate_age_max_ms(cluster);
+    return answers.count > 0 && !answers.has_missed_writes;
 }
 
 void copies_note_age(struct cluster *cluster)

@@ -14,6 +14,18 @@ struct peer_name {
     time_ms heard_ms; /* when this node first heard the peer's member name */
 };
 
+/* Files and answers give the age of a copy, which is 0 or this. Release 0.6 counted milliseconds
+ * without a stream, and any number but 0 is read as missed writes. */
+#define AGE_OF_MISSED_WRITES UINT32_MAX
+
+/* Whether a member's copy lacks writes of its shard. Only `has_missed_writes` is saved. */
+struct copy_watch {
+    uint64_t tenure;               /* the tenure of its primary that the next two are about */
+    uint64_t written_offset;       /* where the last known write ends; 0: unknown */
+    uint64_t streamed_incarnation; /* the member's last process that had the stream; 0: none */
+    bool has_missed_writes;
+};
+
 /* What this node remembers about another member, even if either of them restarts. See
  * tenure_watch.c. */
 struct member_watch {
@@ -23,9 +35,7 @@ struct member_watch {
     struct tenure_report report;
     /* When last checked, the peer had not restarted since the metadata made it the primary. */
     bool is_tenure_process;
-    /* How stale the peer's data may be: for how long its shard's primary has held this voter's
-     * lease, and so could write, since the peer last replicated or was itself the primary. */
-    uint32_t age_ms;
+    struct copy_watch copy;
 };
 
 /* All fields but `watch` describe the peer's current process. */

@@ -356,14 +356,13 @@ static void note_early_takeover(struct cluster *cluster, const struct peer *prim
 
 /* A successor that crashes at once has had no time to name an up-to-date replica. One that was
  * level with it at its promotion lacks only the last moment, as after an ordinary failover. The
- * voters' count of the age shows if the successor has served on behind a firewall. */
+ * voters know if the successor has served on behind a firewall. */
 static bool has_crashed_at_once(const struct cluster *cluster, const struct peer *primary)
 {
     time_ms level_ms = cluster->group->level_ms, refused_ms = primary->evidence.refused_first_ms;
     if (level_ms == 0 || refused_ms == 0 || refused_ms - level_ms > RECOVERY_GRACE_MS) return false;
-    time_ms age_ms = voter_answers_about(cluster, &cluster->me->id).age_ms;
     return group_is_active(cluster->group) && !peer_needs_in_sync(cluster->me) &&
-           age_ms <= group_silence_ms(cluster) + RECOVERY_GRACE_MS;
+           !voter_answers_about(cluster, &cluster->me->id).has_missed_writes;
 }
 
 /* Notes that this replica's promotion may lose data if the replica has not reached the offset that

@@ -1,12 +1,14 @@
 /* What a node remembers of each shard, for the day on which its primary is absent: whether the
- * primary has failed or was stopped, and how old the other copies are.
+ * primary has failed or was stopped, and which other copies have missed writes.
  *
  * A replica cannot tell either by itself. A clean exit closes the links as a crash does, and its
- * own clock also runs while the shard has no lease and nothing is written. Only voters are asked
+ * own clock does not show whether anything was written in its absence. Only voters are asked
  * (voter_answers.c), but every member watches the tenures, since it may be a voter by then.
  *
  *   eir-tenures  VERSION[,ID:TENURE:STATE:ASKED]...
- *   eir-ages     ID:MS[,ID:MS]...
+ *   eir-ages     ID:AGE[,ID:AGE]...
+ *
+ * AGE is AGE_OF_MISSED_WRITES for a node that has missed writes. Other nodes are not listed.
  *
  * VERSION is the mark of a running process, and 0 after a clean stop. It stands for all tenures up
  * to that version of the metadata which are not listed: they run. So the file of a healthy cluster
@@ -18,9 +20,6 @@
 #include "cluster/state/lease_grant.h"
 
 #define LOOK_MS 250
-/* If two checks of the primaries' tenures are further apart than this, this process counts as
- * having been paused, and so as having granted no lease in between. */
-#define LOOK_MAX_MS 1000
 
 /* --- tenures --- */
 
@@ -80,7 +79,7 @@ void tenure_watch_on_status(struct cluster *cluster, const struct peer *sender)
     if (shard != NULL) watch_tenure(cluster, shard);
 }
 
-/* --- ages --- */
+/* --- missed writes --- */
 
 static bool has_stream(const struct cluster *cluster, const struct peer *replica)
 {
@@ -88,38 +87,77 @@ static bool has_stream(const struct cluster *cluster, const struct peer *replica
     return peer_is_heard(replica) && (replica->eir_flags & EIR_LINK_UP) != 0;
 }
 
-static bool grants_lease(const struct cluster *cluster, const struct peer *primary)
+/* Returns the offset of the last write that the primary has named in its tenure; 0: unknown.
+ * Without heartbeats only its headers name an offset, in which PINGs count as writes. */
+static uint64_t find_named_offset(const struct cluster *cluster, const struct peer *primary)
 {
-    if (primary == NULL || primary->lease.tenure_token == 0) return false;
+    if (primary->lease.tenure_token == 0) return 0;
     if (primary == cluster->me)
-        return lease_allows_writes(cluster->lease.until_ms, cluster->now_ms);
-    return primary->group.watch.is_tenure_process && promise_may_grant_tenure(primary) &&
-           !group_peer_is_silent(cluster, primary);
+        return lineage_serves(cluster) ? successor_written_offset(cluster) : 0;
+    if (!primary->group.watch.is_tenure_process) return 0;
+    if (!primary->has_heartbeats) return primary->offset;
+    struct heartbeat_offsets named;
+    (void)promise_last_grant(primary, &named);
+    return MAX(named.present, named.successor != HEARTBEAT_NO_SUCCESSOR ? named.successor : 0);
 }
 
-/* Updates how stale the peer's data are. This triggers a save of nodes.conf only when that age
- * crosses the limit for elections; saves for other reasons include the ages anyway. */
-static void count_age(struct cluster *cluster, struct peer *peer, time_ms elapsed_ms)
+/* Follows the writes of a replica's primary. Returns whether it has named new ones. */
+static bool follow_writes(const struct cluster *cluster, struct peer *replica)
 {
-    uint32_t *age_ms = &peer->group.watch.age_ms;
-    time_ms limit_ms = candidate_age_max_ms(cluster);
-    bool was_too_old = *age_ms > limit_ms;
-    if (peer_is_owner(peer) || has_stream(cluster, peer))
-        *age_ms = 0;
-    else if (grants_lease(cluster, peer->primary) && !IS_PLANTED(cluster, PLANT_AGE_NOT_COUNTED))
-        *age_ms = (uint32_t)MIN(*age_ms + elapsed_ms, (time_ms)UINT32_MAX);
-    if (was_too_old != (*age_ms > limit_ms)) cluster_save_later(cluster);
+    struct copy_watch *copy = &replica->group.watch.copy;
+    const struct peer *primary = replica->primary;
+    if (primary == NULL) return false;
+    uint64_t tenure = primary->group.watch.tenure;
+    const struct metadata_shard *mine = primary == cluster->me ? group_my_shard(cluster) : NULL;
+    if (mine != NULL) tenure = mine->primary.version;
+    if (tenure != copy->tenure) {
+        copy->tenure = tenure;
+        copy->written_offset = primary == cluster->me ? cluster->facts.offset : primary->offset;
+        copy->streamed_incarnation = 0;
+    }
+    uint64_t before = copy->written_offset;
+    copy->written_offset = MAX(before, find_named_offset(cluster, primary));
+    return before != 0 && copy->written_offset > before;
 }
 
-/* --- tenures and ages --- */
+/* A node has missed the writes that its primary has named while the node had no stream. The news
+ * of both comes late, so a node that has followed this tenure is also judged by the offset that it
+ * shows afterwards. A replica that has kept running may lack the last moment, as in any
+ * failover. */
+static bool has_missed_writes(const struct cluster *cluster, struct peer *peer)
+{
+    struct copy_watch *copy = &peer->group.watch.copy;
+    bool is_me = peer == cluster->me, has_new_writes = follow_writes(cluster, peer);
+    uint64_t incarnation = is_me ? cluster->incarnation : peer->incarnation;
+    if (peer_is_owner(peer) || IS_PLANTED(cluster, PLANT_AGE_NOT_COUNTED)) return false;
+    if (has_stream(cluster, peer)) {
+        copy->streamed_incarnation = incarnation;
+        return false;
+    }
+    uint64_t offset = is_me ? position_offset_shown(cluster) : peer->offset;
+    if (copy->streamed_incarnation != 0 && copy->written_offset != 0 && offset != 0) {
+        if (offset >= copy->written_offset) return false;
+        if (incarnation != copy->streamed_incarnation) return true;
+    }
+    return copy->has_missed_writes || has_new_writes;
+}
+
+static void watch_copy(struct cluster *cluster, struct peer *peer)
+{
+    bool has_missed = has_missed_writes(cluster, peer);
+    if (has_missed != peer->group.watch.copy.has_missed_writes) cluster_save_later(cluster);
+    peer->group.watch.copy.has_missed_writes = has_missed;
+}
+
+/* --- tenures and missed writes --- */
 
 void tenure_watch_review(struct cluster *cluster)
 {
     struct tenure_watch *watch = &cluster->group->watch;
     const struct metadata *metadata = group_metadata(cluster);
     if (metadata == NULL) return;
-    time_ms elapsed_ms = MIN(cluster->now_ms - watch->looked_ms, LOOK_MAX_MS);
-    if (elapsed_ms < LOOK_MS && watch->version == group_version(cluster)) return;
+    bool is_due = cluster->now_ms - watch->looked_ms >= LOOK_MS;
+    if (!is_due && watch->version == group_version(cluster)) return;
     time_ms known_ms = MAX(watch->looked_ms, cluster->group->began_ms + 1);
     watch->looked_ms = cluster->now_ms;
     watch->version = group_version(cluster);
@@ -129,10 +167,10 @@ void tenure_watch_review(struct cluster *cluster)
     watch->crashed_version = 0;
     PEERS_EACH(cluster, peer)
     {
-        /* Assume that a newly known peer has very stale data. It may be a former member that
-         * returns after a long time, and this node keeps no data age for removed members. */
-        if (peer->created_ms >= known_ms) peer->group.watch.age_ms = UINT32_MAX;
-        count_age(cluster, peer, elapsed_ms);
+        /* Assume that a newly known peer has missed writes. It may be a former member that returns
+         * after a long time, and this node remembers nothing of removed members. */
+        if (peer->created_ms >= known_ms) peer->group.watch.copy.has_missed_writes = true;
+        watch_copy(cluster, peer);
         if (peer_is_replica(peer)) peer->group.watch.tenure = 0;
     }
 }
@@ -167,9 +205,9 @@ void group_write_ages(const struct cluster *cluster, struct buffer *into)
 {
     PEERS_EACH(cluster, peer)
     {
-        if (peer->group.watch.age_ms == 0 || (peer->flags & NODE_HANDSHAKE)) continue;
+        if (!peer->group.watch.copy.has_missed_writes || (peer->flags & NODE_HANDSHAKE)) continue;
         buffer_printf(into, "%s%.40s:%u", into->size > 0 ? "," : "", peer->id.hex,
-                      (unsigned)peer->group.watch.age_ms);
+                      (unsigned)AGE_OF_MISSED_WRITES);
     }
 }
 
@@ -208,7 +246,7 @@ bool group_read_ages(struct cluster *cluster, struct bytes text)
         if (!node_id_parse(conf_take_field(&entry, ':'), &id)) return false;
         if (!number_parse_unsigned(entry, &age_ms) || age_ms > UINT32_MAX) return false;
         struct peer *peer = peers_find(cluster, &id);
-        if (peer != NULL) peer->group.watch.age_ms = (uint32_t)age_ms;
+        if (peer != NULL) peer->group.watch.copy.has_missed_writes = age_ms != 0;
     }
     return true;
 }

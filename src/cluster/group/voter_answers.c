@@ -29,9 +29,10 @@ static void write_answer(const struct cluster *cluster, const struct shard_revis
     put_number(body, (uint64_t)report.asked_ms, 8);
     PEERS_EACH(cluster, peer)
     {
-        if (peer->group.watch.age_ms == 0 || !node_id_equal(&peer->shard_id, &asked->id)) continue;
+        if (!peer->group.watch.copy.has_missed_writes) continue;
+        if (!node_id_equal(&peer->shard_id, &asked->id)) continue;
         put_id(body, &peer->id);
-        put_number(body, peer->group.watch.age_ms, 4);
+        put_number(body, AGE_OF_MISSED_WRITES, 4);
     }
 }
 
@@ -45,19 +46,19 @@ static void take_report(struct cursor *cursor, struct tenure_report *report)
     report->state = cursor->failed ? TENURE_UNKNOWN : (enum tenure_state)state;
 }
 
-/* Parses a voter's answer, and returns false if it is malformed. `age_ms` is set to the age of the
- * data of `node`, or to 0 if the answer does not name that node. */
+/* Parses a voter's answer, and returns false if it is malformed. `has_missed` is set to whether
+ * the voter knows that `node` has missed writes. */
 static bool read_answer(struct bytes body, const struct node_id *node, struct tenure_report *report,
-                        time_ms *age_ms)
+                        bool *has_missed)
 {
     struct cursor cursor = { .left = body };
     take_report(&cursor, report);
-    *age_ms = 0;
+    *has_missed = false;
     while (cursor.left.size > 0 && !cursor.failed) {
         struct node_id id;
         take_id(&cursor, &id);
-        time_ms its_ms = (time_ms)take_number(&cursor, 4);
-        if (!cursor.failed && node_id_equal(&id, node)) *age_ms = its_ms;
+        uint64_t age = take_number(&cursor, 4);
+        if (!cursor.failed && node_id_equal(&id, node)) *has_missed = age != 0;
     }
     return !cursor.failed;
 }
@@ -75,9 +76,9 @@ static void keep_answer(struct cluster *cluster, const struct peer *voter,
     const struct voter_config *config = group_config(cluster);
     struct recovery *recovery = &cluster->group->recovery;
     struct tenure_report report;
-    time_ms age_ms;
+    bool has_missed;
     if (config == NULL || recovery->since_ms == 0) return;
-    if (!read_answer(body, &voter->id, &report, &age_ms)) return;
+    if (!read_answer(body, &voter->id, &report, &has_missed)) return;
     for (unsigned i = 0; i < config->count; i++) {
         struct voter_answer *answer = &recovery->answers[i];
         if (!node_id_equal(&config->voters[i].node, &voter->id)) continue;
@@ -153,11 +154,11 @@ struct voter_answers voter_answers_about(const struct cluster *cluster, const st
                 continue;
             return (struct voter_answers){ 0 };
         }
-        time_ms age_ms;
+        bool has_missed;
         bool is_valid = read_answer(buffer_bytes(&cluster->group->recovery.answers[i].body), node,
-                                    &answers.reports[answers.count++], &age_ms);
+                                    &answers.reports[answers.count++], &has_missed);
         ensure(is_valid); /* the voter's answer was validated when it arrived */
-        answers.age_ms = MAX(answers.age_ms, age_ms);
+        answers.has_missed_writes |= has_missed;
     }
     return answers.count >= answers.majority ? answers : (struct voter_answers){ 0 };
 }

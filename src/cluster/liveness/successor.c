@@ -13,8 +13,7 @@ void successor_init(struct cluster *cluster)
         (struct successor){ .offset = HEARTBEAT_NO_SUCCESSOR, .round_offset = UINT64_MAX };
 }
 
-/* Returns where this node's last write ends. A replica that lacks only later PINGs has all data. */
-static uint64_t written_offset(const struct cluster *cluster)
+uint64_t successor_written_offset(const struct cluster *cluster)
 {
     ensure(cluster->facts.control_size <= cluster->facts.offset);
     return cluster->facts.offset - cluster->facts.control_size;
@@ -30,7 +29,7 @@ static uint64_t written_offset(const struct cluster *cluster)
 static void name_offsets(struct cluster *cluster)
 {
     struct successor *successor = &cluster->successor;
-    uint64_t written = written_offset(cluster);
+    uint64_t written = successor_written_offset(cluster);
     uint64_t recent = written - MIN(successor->round_offset, written);
     /* A primary that is shutting down waits for its stream, and its files may have all writes. */
     if (cluster->facts.is_stopping) recent = 0;
@@ -63,7 +62,8 @@ bool successor_review(struct cluster *cluster)
 
 void successor_on_round(struct cluster *cluster)
 {
-    if (peer_is_owner(cluster->me)) cluster->successor.round_offset = written_offset(cluster);
+    if (peer_is_owner(cluster->me))
+        cluster->successor.round_offset = successor_written_offset(cluster);
 }
 
 bool cluster_lacks_successor(const struct cluster *cluster)
@@ -78,5 +78,5 @@ uint64_t successor_present_offset(const struct cluster *cluster)
     bool serves = cluster->shown.is_data_checked && !cluster->shown.is_data_lost;
     if (!peer_is_owner(cluster->me) || !serves) return 0;
     bool needs_all = cluster->options.has_aof || cluster_lacks_successor(cluster);
-    return needs_all ? written_offset(cluster) : cluster->successor.crash_offset;
+    return needs_all ? successor_written_offset(cluster) : cluster->successor.crash_offset;
 }

@@ -28,5 +28,7 @@ void successor_on_round(struct cluster *cluster);
 /* Returns the offset that a replica needs to take over after a crash of this primary, or 0 if that
  * is the successor's offset. */
 uint64_t successor_present_offset(const struct cluster *cluster);
+/* Returns where this node's last write ends. A replica that lacks only later PINGs has all data. */
+uint64_t successor_written_offset(const struct cluster *cluster);
 
 #endif

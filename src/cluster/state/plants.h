@@ -99,7 +99,7 @@ enum cluster_plant {
     PLANT_FAILED_PRIMARY_AWAITED, /* test bug: recovery waits for ever for a failed primary */
     PLANT_STOP_IS_FAILURE, /* test bug: voters ignore a primary's notice that it is shutting down */
     PLANT_STOPPED_VOTER_CRASHED, /* test bug: a voter's clean stop is recorded as a crash */
-    PLANT_AGE_NOT_COUNTED,  /* test bug: voters treat every replica's data as recent, however old */
+    PLANT_AGE_NOT_COUNTED,  /* test bug: voters never notice that a replica has missed writes */
     PLANT_AGE_BY_OWN_CLOCK, /* test bug: a replica ignores that the voters call its data recent */
     /* A test bug: a shard keeps waiting for a node that crashes each time it loads its data. */
     PLANT_CRASHING_LOAD_AWAITED,

@@ -45,7 +45,7 @@ struct positions {
     bool is_age_waived;  /* a recovery has chosen this replica, however old its data are */
     bool has_caught_up;  /* this replica has at some time had all of its present primary's data */
     bool is_behind_stop; /* the primary was stopped before this replica had caught up */
-    bool is_recent;      /* the voters count this replica's data as recent enough for a failover */
+    bool is_recent;      /* the voters know of no write that this replica has missed */
     /* Owned; the replication positions that the nodes of this shard have reported. */
     struct position_report *reports;
     uint32_t report_count;

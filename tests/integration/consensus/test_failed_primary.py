@@ -7,7 +7,8 @@ import eirtest
 import voters
 from eirtest import wait_until
 from test_names import set_aside
-from test_recovery import fall_behind, health, lose_power, shard_of, wait_bound
+from test_recovery import (fall_behind, health, lose_power, shard_of, wait_awaiting, wait_bound,
+                           wait_offset_named)
 
 STOPPED, FAILED = "4", "5"  # the numbers of these states in the server's enum tenure_state
 
@@ -85,9 +86,10 @@ class RestartedReplicas(voters.VotersCase):
         self.assertNotIn("given-up", health(primary)["kinds"])
 
     @eirtest.long
-    def test_after_a_minute_a_replica_serves_and_the_primary_sets_its_data_aside(self):
+    def test_with_accept_loss_a_replica_serves_and_the_primary_sets_its_data_aside(self):
         cluster = self.form(1, 3, appendonly="yes", appendfsync="always")
         primary, *replicas = shard_of(cluster)
+        primary.call("CONFIG", "SET", "cluster-accept-loss", "yes")
         fall_behind(primary, *replicas)
         lose_power(cluster, primary)
         successor = wait_until(lambda: next(filter(voters.is_primary, replicas), None), 90)
@@ -95,6 +97,42 @@ class RestartedReplicas(voters.VotersCase):
         wait_until(lambda: "given-up" in health(successor)["kinds"])
         voters.wait_follows(primary.start(), successor)
         self.assertEqual(len(set_aside(primary)), 1)
+
+
+class MissedWrites(voters.VotersCase):
+    """A replica is stopped, its primary crashes, and the replica returns."""
+
+    def stop_replica(self, **options):
+        cluster = self.form(3, 2, appendonly="yes", **options)
+        primary, replica = shard_of(cluster)
+        replica_id = replica.id
+        primary.call("SET", voters.KEY, "everywhere")
+        eirtest.wait_replicated(primary, 1)
+        replica.stop()
+        others = [node for node in cluster.nodes if node not in (primary, replica)]
+        return primary, replica, lambda: any(
+            re.search(r" eir-ages \S*" + replica_id,
+                      pathlib.Path(node.folder, "nodes.conf").read_text()) for node in others)
+
+    def test_a_replica_that_has_missed_one_write_waits_for_its_primary(self):
+        primary, replica, is_noted = self.stop_replica()
+        primary.call("SET", voters.KEY, "only here")
+        wait_until(is_noted, 20, "a voter has saved that the replica has missed a write")
+        primary.kill()
+        replica.start()
+        wait_awaiting(replica)
+        wait_offset_named(replica)  # long enough for the voters to answer
+        self.assertIsNone(wait_awaiting(replica))
+        primary.start()
+        voters.wait_follows(replica, primary)
+        self.assertEqual(primary.call("GET", voters.KEY), b"only here")
+
+    def test_a_replica_that_has_missed_no_write_waits_for_a_minute(self):
+        primary, replica, _ = self.stop_replica(repl_ping_replica_period=1)
+        wait_offset_named(primary)
+        primary.kill()
+        replica.start()
+        self.assertLessEqual(wait_bound(replica), 60000)
 
 
 class HungPrimary(voters.VotersCase):

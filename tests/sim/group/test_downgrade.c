@@ -27,6 +27,20 @@ START_TEST(a_primary_speaks_again_when_its_valkey_replica_is_cut_off_and_upgrade
 }
 END_TEST
 
+/* Valkey drops the group from nodes.conf, so the two grant each other leases as in classic mode. */
+START_TEST(two_primaries_run_as_valkey_for_a_moment_and_then_reach_only_each_other)
+{
+    struct sim *sim = shape_in_consensus(3, 2, 1);
+    sim_partition(sim, 1u << sim_index(sim, PRIMARY(0)) | 1u << sim_index(sim, PRIMARY(1)));
+    for (unsigned i = 0; i < 2; i++) sim_restart_as(sim, PRIMARY(i), true);
+    sim_run(sim, 500);
+    for (unsigned i = 0; i < 2; i++) sim_restart_as(sim, PRIMARY(i), false);
+    sim_run(sim, 20000);
+    expect_reached("two-primaries-forget-group");
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
 /* Restarts a primary without its data, so that it stops answering PINGs to make its Valkey replica
  * take over. A second replica runs Eir, has less data, and is down. That replica restarts before
  * the primary or, with `is_eir_late`, after the primary has stopped answering. */
@@ -202,5 +216,6 @@ int main(void)
     tcase_add_loop_test(
         tcase, a_recovery_does_not_prefer_a_primary_that_has_written_more_since_a_downgrade, 1, 4);
     tcase_add_loop_test(tcase, a_primary_that_is_more_than_one_release_apart_is_replaced, 1, 9);
+    tcase_add_test(tcase, two_primaries_run_as_valkey_for_a_moment_and_then_reach_only_each_other);
     return run_stories(tcase, "group downgrade");
 }

@@ -135,6 +135,29 @@ START_TEST(replicas_are_added_and_removed)
 }
 END_TEST
 
+START_TEST(a_replica_becomes_a_spare_in_the_moment_in_which_its_primary_dies)
+{
+    struct sim *sim = world((struct sim_options){ .primaries = 3, .replicas = 2 });
+    unsigned leader = sim_leader(sim), primary = NOBODY;
+    scale(sim, 3, 1);
+    for (int left = 10000; left > 0 && primary == NOBODY; left--) {
+        sim_run(sim, 1);
+        const struct metadata *metadata = metadata_of(sim, leader);
+        for (unsigned i = 0; i < sim_node_count(sim); i++) {
+            uint32_t follows = sim->nodes[i].data.follows;
+            if (follows != NOBODY && metadata_shard_of(metadata, &sim->nodes[i].id) !=
+                                         metadata_shard_of(metadata, &sim->nodes[follows].id))
+                primary = follows;
+        }
+    }
+    ck_assert_uint_ne(primary, NOBODY);
+    sim_crash(sim, primary);
+    sim_run(sim, 5000);
+    expect_reached("replica-of-dead-primary-becomes-spare");
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
 START_TEST(options_that_most_members_have_raised_grow_the_cluster_once)
 {
     struct sim *sim = world((struct sim_options){
@@ -549,6 +572,7 @@ int main(void)
     tcase_add_test(tcase, a_shape_that_lacks_nodes_is_approached_and_says_so);
     tcase_add_test(tcase, a_slot_that_was_left_open_is_named_as_what_the_planner_waits_for);
     tcase_add_test(tcase, replicas_are_added_and_removed);
+    tcase_add_test(tcase, a_replica_becomes_a_spare_in_the_moment_in_which_its_primary_dies);
     tcase_add_test(tcase, options_that_most_members_have_raised_grow_the_cluster_once);
     tcase_add_loop_test(tcase, a_new_leader_goes_on_wherever_the_last_one_died, 0, 4);
     tcase_add_test(tcase, each_node_in_turn_is_drained_and_no_write_is_lost);

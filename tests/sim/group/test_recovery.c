@@ -8,8 +8,7 @@
 /* The time allowed for a failover: to elect a leader of the voters, mark the primary FAIL, and wait
  * out its lease. Any wait that the recovery rules require comes on top. */
 #define HEALS_MS 15000
-/* How far a replica's data may be out of date for it to replace a failed primary, at a node timeout
- * of 2 s. */
+/* How old a running replica's data may be by its own clock, at a node timeout of 2 s. */
 #define AGE_MS 30000
 
 static struct sim *world_of(unsigned primaries, unsigned replicas, enum cluster_plant plant)
@@ -363,13 +362,13 @@ START_TEST(a_lease_after_the_silence_shows_that_the_primary_has_not_failed)
 }
 END_TEST
 
-/* A replica is down for too long to replace its primary, and then all nodes lose power. The
- * restarted voters must still know how old the replica's data are, and not promote it. */
-START_TEST(a_copy_that_has_missed_too_much_replaces_no_failed_primary)
+/* A replica misses two seconds of writes, and then all nodes lose power. The restarted voters must
+ * still know that, and not promote it. */
+START_TEST(a_copy_that_has_missed_writes_replaces_no_failed_primary)
 {
     struct sim *sim = world_of(3, 1, _i ? PLANT_AGE_NOT_COUNTED : PLANT_NONE);
     stop(sim, REPLICA(0, 0));
-    sim_run(sim, AGE_MS + 5000);
+    sim_run(sim, 2000);
     for (unsigned who = 0; who < sim_node_count(sim); who++) sim_power_off(sim, who);
     start_all_but(sim, PRIMARY(0));
     expect_service(sim, _i);
@@ -599,7 +598,7 @@ int main(void)
                         3);
     tcase_add_loop_test(tcase, a_successor_that_crashes_at_once_leaves_no_report, 0, 2);
     tcase_add_test(tcase, a_lease_after_the_silence_shows_that_the_primary_has_not_failed);
-    tcase_add_loop_test(tcase, a_copy_that_has_missed_too_much_replaces_no_failed_primary, 0, 2);
+    tcase_add_loop_test(tcase, a_copy_that_has_missed_writes_replaces_no_failed_primary, 0, 2);
     tcase_add_test(tcase, a_copy_that_returns_after_its_removal_is_too_old);
     tcase_add_loop_test(tcase, a_replica_does_not_grow_old_while_nothing_can_be_written, 0, 2);
     tcase_add_test(tcase, the_worse_of_two_restarted_replicas_waits_for_the_better);

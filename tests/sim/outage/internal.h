@@ -58,9 +58,9 @@ struct outage_node {
     /* `has_marked_load` is set if nodes.conf is certain to record that the node crashed while
      * loading. */
     bool has_crashed_load, has_marked_load;
-    time_ms highest_age_ms; /* upper bound of the age that any voter gives this node's data */
-    /* A voter counts for how long each node has not replicated from its shard's serving primary.
-     * These are lower bounds on this node's counts, indexed by node. */
+    bool may_have_missed; /* some voter may hold that this node has missed writes */
+    /* For how long this voter has at least seen each node's shard take writes without that node,
+     * indexed by node. */
     time_ms counted_ms[OUTAGE_NODES_MAX];
     struct {
         time_ms started_ms, unstreamed_ms;
@@ -111,6 +111,8 @@ struct outage_shard {
      * The second entry is the older. */
     struct outage_copy earlier[2];
     time_ms earlier_ms;
+    uint64_t seen_writes; /* `served.writes` at the last poll */
+    time_ms written_ms;   /* when that last rose */
     time_ms began_ms; /* when the shard's latest primary began to serve */
     struct oracle_answer due;
     time_ms due_since_ms, overhead_ms;

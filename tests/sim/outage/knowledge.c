@@ -1,5 +1,5 @@
 /* Models what the voters can know, by the rules of docs/internals/elections.md: whether an absent
- * primary has failed, and how old a node's data are. The model uses only the injected faults, not
+ * primary has failed, and whether a node has missed writes. The model uses only the injected faults, not
  * any node's records.
  *
  * Much depends on which packet or save came first, so each fact has a worst-case and a best-case
@@ -13,9 +13,8 @@
 
 /* The time in which two running nodes meet, and save what they have learnt from each other. */
 #define SETTLE_MS 2500
-/* repl-ping-replica-period, which is part of the limit on the age of a replica's data in a
- * failover. */
-#define PING_PERIOD_MS 10000
+/* A shard whose last write is older than this counts as idle. */
+#define IDLE_MS 200
 
 static bool is_voter(const struct outage *outage, const struct outage_node *node)
 {
@@ -66,25 +65,50 @@ static void refresh_sights(struct outage *outage, struct outage_shard *shard)
     }
 }
 
-static void refresh_age(struct outage *outage, struct outage_node *node, bool have_all_settled)
+/* Whether some node can still judge copies by the offsets that the shard's last primary named. */
+static bool is_offset_remembered(struct outage *outage, const struct outage_shard *shard)
+{
+    NODES_EACH(outage, node)
+    {
+        if (node->core != NULL && node->process.started_ms <= shard->last.ran_ms) return true;
+    }
+    return false;
+}
+
+/* Whether a voter may conclude now that the node has missed writes, rightly or from late news. */
+static bool may_seem_to_miss_writes(struct outage *outage, const struct outage_node *node,
+                                    bool is_known)
+{
+    const struct outage_shard *shard = node->shard;
+    if (find_process(outage, shard) != NULL) {
+        NODES_EACH(outage, voter) is_known &= voter->core == NULL || has_settled(outage, voter);
+        return !is_known;
+    }
+    if (is_known || !is_offset_remembered(outage, shard)) return false;
+    bool has_restarted = node->is_heard && !node->process.has_streamed;
+    return outage->now_ms - shard->last.ran_ms < outage->settings->node_timeout_ms ||
+           (has_restarted && node->copy.offset < shard->served.offset);
+}
+
+static void refresh_missed(struct outage *outage, struct outage_node *node, bool have_all_settled)
 {
     const struct outage_shard *shard = node->shard;
     bool is_primary = node_id_equal(&node->id, &shard->primary);
     bool has_stream = node->core != NULL && node->core->facts.link_is_up;
     if (!has_stream || node->hangs) node->process.unstreamed_ms = outage->now_ms;
-    /* Each voter measures how outdated this node's data are. Update `highest_age_ms`, the most that
-     * any voter can have measured. An absent voter keeps its old value, and the values keep growing
-     * until the voters notice that the primary is gone. */
-    bool is_known = is_primary || outage->now_ms - node->process.unstreamed_ms >= SETTLE_MS;
+    /* An absent voter keeps what it has concluded, so only a whole cluster forgets it. */
+    time_ms unstreamed_ms = node->process.unstreamed_ms; /* 0: not since the outage began */
+    bool is_known = is_primary || unstreamed_ms == 0 || outage->now_ms - unstreamed_ms >= SETTLE_MS;
     if (is_known && have_all_settled)
-        node->highest_age_ms = 0;
-    else if (outage->now_ms - shard->last.ran_ms < outage->settings->node_timeout_ms)
-        node->highest_age_ms += OUTAGE_POLL_MS;
+        node->may_have_missed = false;
+    else
+        node->may_have_missed |= may_seem_to_miss_writes(outage, node, is_known);
+    bool is_written = shard->is_served && outage->now_ms - shard->written_ms <= IDLE_MS;
     NODES_EACH(outage, voter)
     {
         if (is_primary || has_stream)
             voter->counted_ms[node->who] = 0;
-        else if (shard->is_served && is_voter(outage, voter) && has_settled(outage, voter))
+        else if (is_written && is_voter(outage, voter) && has_settled(outage, voter))
             voter->counted_ms[node->who] += OUTAGE_POLL_MS;
     }
 }
@@ -98,17 +122,21 @@ void knowledge_refresh(struct outage *outage)
         if (node->is_heard) node->has_crashed_load = node->has_marked_load = false;
     }
     if (!outage->settings->has_consensus) return;
-    SHARDS_EACH(outage, shard) refresh_sights(outage, shard);
-    NODES_EACH(outage, node) if (node->shard != NULL) refresh_age(outage, node, have_all_settled);
+    SHARDS_EACH(outage, shard)
+    {
+        refresh_sights(outage, shard);
+        if (shard->served.writes > shard->seen_writes) shard->written_ms = outage->now_ms;
+        shard->seen_writes = shard->served.writes;
+    }
+    NODES_EACH(outage, node)
+    if (node->shard != NULL) refresh_missed(outage, node, have_all_settled);
 }
 
-/* Whether a replica whose data are `counted_ms` old is certainly too stale for a failover. The age
- * limit has a margin for clock drift, and for the time that a voter needs to notice that a replica
- * is absent. */
-static bool is_surely_too_old(const struct outage *outage, time_ms counted_ms)
+/* Whether a voter has certainly noticed and saved that a replica has missed writes, which went on
+ * for `counted_ms` without it. */
+static bool has_surely_missed(const struct outage *outage, time_ms counted_ms)
 {
-    time_ms limit_ms = PING_PERIOD_MS + VALIDITY_FACTOR * outage->settings->node_timeout_ms;
-    return counted_ms > limit_ms * 11 / 10 + detection_ms(outage);
+    return counted_ms > detection_ms(outage) + SETTLE_MS;
 }
 
 static void note_crash(struct outage *outage, struct outage_node *node, enum outage_action action)
@@ -126,7 +154,7 @@ static void note_crash(struct outage *outage, struct outage_node *node, enum out
         if (*sight == SIGHT_RUNS) *sight = is_saved ? SIGHT_RAN_UNTIL_CRASH : SIGHT_NONE;
     }
     for (unsigned who = 0; who < OUTAGE_NODES_MAX; who++)
-        if (!is_surely_too_old(outage, node->counted_ms[who])) node->counted_ms[who] = 0;
+        if (!has_surely_missed(outage, node->counted_ms[who])) node->counted_ms[who] = 0;
 }
 
 /* Records how an action on a node changes what the voters can know about its absence and the age of
@@ -145,7 +173,7 @@ void knowledge_note_action(struct outage *outage, struct outage_node *node,
         memset(node->counted_ms, 0, sizeof(node->counted_ms));
         /* After a node's disk is erased, the voters count its data as too old for a failover, until
          * it replicates from its primary again. */
-        node->highest_age_ms = UINT32_MAX;
+        node->may_have_missed = true;
         node->has_crashed_load = node->has_marked_load = false;
     }
     SHARDS_EACH(outage, shard)
@@ -196,12 +224,11 @@ bool knowledge_is_recent(struct outage *outage, const struct outage_node *node, 
 {
     const struct outage_settings *settings = outage->settings;
     if (!settings->has_consensus) return false;
-    if (!at_best)
-        return node->highest_age_ms * 11 / 10 < VALIDITY_FACTOR * settings->node_timeout_ms;
+    if (!at_best) return !node->may_have_missed;
     NODES_EACH(outage, voter)
     {
         if (is_voter(outage, voter) && has_settled(outage, voter) &&
-            is_surely_too_old(outage, voter->counted_ms[node->who]))
+            has_surely_missed(outage, voter->counted_ms[node->who]))
             return false;
     }
     return true;

@@ -142,12 +142,10 @@ def is_awaited_for_ever(case: Case, primary: Role) -> bool:
     acts: the last row of the table in docs/recovery.md. A shard without files never does."""
     failure = case.hit_of(primary)
     assert failure
-    # The greatest age of a replica's data that still allows a failover, with the default
-    # cluster-replica-validity-factor.
-    limit = ticks(10 + 10 * case.node_timeout)
-    is_too_old = all(hit and failure.start - hit.start > limit for hit in case.others(primary))
+    written = max((write.tick for write in case.eir.writes if write.node == primary), default=-1)
+    have_missed = all(hit and hit.start <= written for hit in case.others(primary))
     return case.plan.persistence != NO_FILES and has_no_live_replica(case, primary) and (
-        failure.kind == STOP or has_no_witness(case, failure) or is_too_old)
+        failure.kind == STOP or has_no_witness(case, failure) or have_missed)
 
 
 def only_restarted_replicas(case: Case) -> bool:
@@ -179,7 +177,7 @@ DOWN_PRICES: dict[str, Callable[[Case], bool]] = {
     "the primary is lost after a hand-over": sole_voter_lost,
     "all replicas are lost, and they were most voters": all_replicas_lost,
     "most voters are lost, but most primaries run": most_voters_lost,
-    "the replicas have restarted, and are too old, or the primary may have been stopped":
+    "the replicas have restarted, and missed writes, or the primary may have been stopped":
         only_restarted_replicas,
     "the primary has lost its files, and its replicas their processes": files_lost,
     SUCCESSOR_LOST: lambda case: bool(lost_successors(case)),
