@@ -28,6 +28,15 @@ int32_t engine_slot_written(struct engine *engine, int32_t db, const struct requ
     return entry == NULL ? -1 : slot_written(engine, db, entry, request);
 }
 
+const struct key_places *engine_keys_written(struct engine *engine, const struct request *request)
+{
+    const struct command_entry *entry = find_valid(engine, request);
+    bool has_keys = entry != NULL &&
+                    keys_find(entry, request->argv, request->argc, &engine->places) &&
+                    engine->places.count > 0;
+    return has_keys ? &engine->places : NULL;
+}
+
 const char *engine_name_written(const struct engine *engine, const struct request *request)
 {
     const struct command_entry *entry = find_valid(engine, request);

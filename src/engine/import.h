@@ -8,6 +8,9 @@
 /* Returns the slot of a record of the replication stream, or -1 unless it is a write whose keys are
  * all in one slot. */
 int32_t engine_slot_written(struct engine *engine, int32_t db, const struct request *request);
+/* Returns where the keys of such a record stand, or NULL if it has none. The result is borrowed
+ * until the engine's next search for keys. */
+const struct key_places *engine_keys_written(struct engine *engine, const struct request *request);
 /* Returns the command's original name, regardless of rename-command; empty if it is unknown. */
 const char *engine_name_written(const struct engine *engine, const struct request *request);
 

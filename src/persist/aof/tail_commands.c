@@ -82,6 +82,34 @@ static void close_transaction(struct tail_commands *tail)
     tail->transaction_end = 0;
 }
 
+static void write_not_replayed(struct buffer *into, size_t argc, const struct bytes *argv)
+{
+    struct bytes *words = memory_alloc((argc + 1) * sizeof(*words));
+    words[0] = BYTES("NOT-REPLAYED");
+    memcpy(words + 1, argv, argc * sizeof(*words));
+    resp_write_command(into, argc + 1, words);
+    memory_free(words);
+}
+
+static void append(struct tail_commands *tail, uint64_t transaction_end, size_t argc,
+                   const struct bytes *argv)
+{
+    int db = tail->reader->run.db;
+    struct buffer after = { 0 };
+    int32_t slot = tail->range.inspect(tail->range.context, (uint32_t)db, argc, argv, &after);
+    if (slot < 0) transaction_end = 0; /* the error would abort the rest */
+    if (transaction_end != tail->transaction_end || slot != tail->slot) close_transaction(tail);
+    if (db != tail->selected_db) entry_commands_write_select((uint32_t)db, &tail->text);
+    if (transaction_end != tail->transaction_end) resp_write_words(&tail->text, "MULTI", NULL);
+    tail->selected_db = db;
+    tail->transaction_end = transaction_end;
+    tail->slot = slot;
+    (slot < 0 ? write_not_replayed : resp_write_command)(&tail->text, argc, argv);
+    buffer_append(&tail->text, buffer_bytes(&after));
+    buffer_fini(&after);
+    tail->count++;
+}
+
 /* `end` is the offset behind the command. Returns false if the command is wanted, and cannot be
  * copied. */
 static bool copy(struct tail_commands *tail, int64_t end, size_t argc, const struct bytes *argv)
@@ -89,20 +117,13 @@ static bool copy(struct tail_commands *tail, int64_t end, size_t argc, const str
     const struct aof_reader *reader = tail->reader;
     if (end <= tail->range.from || argc == 0 || !is_write(argc, argv)) return true;
     uint64_t transaction_end = reader->at < reader->transaction_end ? reader->transaction_end : 0;
-    if (end > tail->range.to && (transaction_end == 0 || transaction_end != tail->transaction_end))
+    if (end > tail->range.to && (transaction_end == 0 || transaction_end != tail->wanted_end))
         return true;
     uint64_t size = tail->text.size;
     for (size_t i = 0; i < argc; i++) size += argv[i].size;
     if (!tail->has_start || reader->run.db < 0 || size > tail->range.size_max) return false;
-
-    if (transaction_end != tail->transaction_end) close_transaction(tail);
-    if (reader->run.db != tail->selected_db)
-        entry_commands_write_select((uint32_t)reader->run.db, &tail->text);
-    tail->selected_db = reader->run.db;
-    if (transaction_end != tail->transaction_end) resp_write_words(&tail->text, "MULTI", NULL);
-    tail->transaction_end = transaction_end;
-    resp_write_command(&tail->text, argc, argv);
-    tail->count++;
+    tail->wanted_end = transaction_end;
+    append(tail, transaction_end, argc, argv);
     return true;
 }
 

@@ -114,6 +114,44 @@ class Saving(RollbackCase):
         self.crash_and_return()
         self.expect_commands()
 
+    def replay_through_other_shard(self):
+        take_over(self.replica)
+        self.wait_synced()
+        return replay(*files(self.primary), self.cluster.primary_of(16000))
+
+    def test_a_replay_flushes_no_shard_and_names_what_it_leaves_out(self):
+        self.begin()
+        self.primary.client().pipeline([["MULTI"], ["SET", LIST, 1], ["FLUSHDB"],
+                                        ["SET", KEY, "lost"], ["EXEC"], ["FLUSHALL"]])
+        result = self.replay_through_other_shard()
+        self.assertEqual(result.returncode, 1)
+        self.assertRegex(result.stdout + result.stderr, rb"(?s)FLUSHDB.*FLUSHALL")
+        self.assertEqual([self.replica.call("GET", key) for key in (LIST, *voters.KEYS[:2])],
+                         [b"1", b"lost", b"before"])
+        self.assertEqual(self.cluster.primary_of(16000).call("GET", voters.KEYS[4]), b"before")
+
+    def test_a_script_that_wrote_to_two_slots_is_replayed(self):
+        self.begin()
+        keys = ["{%s}count" % key for key in voters.KEYS[:2]]
+        self.primary.call("EVAL", "redis.call('INCR', ARGV[1]); redis.call('INCR', ARGV[2])", 0,
+                          *keys)
+        self.assertEqual(self.replay_through_other_shard().returncode, 0)
+        self.assertEqual([self.replica.call("GET", key) for key in keys], [b"1", b"1"])
+
+    def test_a_key_that_is_gone_at_the_replay_comes_back_with_its_expiry(self):
+        self.begin()
+        self.replica.call("CONFIG", "SET", "primaryuser", "", "primaryauth", "")
+        self.primary.call("SET", LIST, 5, "EX", 1000)
+        expiry = self.primary.call("PEXPIRETIME", LIST)
+        eirtest.wait_replicated(self.primary)
+        cut_stream(self.replica)
+        self.primary.call("INCR", LIST)
+        take_over(self.replica)
+        self.wait_synced()
+        self.replica.call("DEL", LIST)
+        self.assertEqual(replay(*files(self.primary), self.replica).returncode, 0)
+        self.assertEqual(self.replica.call("PEXPIRETIME", LIST), expiry)
+
     def test_a_short_backlog_leaves_a_snapshot(self):
         self.begin(repl_backlog_size="16kb")
         write_in_two_databases(self.client)
