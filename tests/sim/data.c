@@ -368,7 +368,7 @@ static void data_tick_primary(struct sim *sim, struct sim_node *node)
     data_update_epoch(node, node->data.epoch);
     bool has_consensus = sim->options.has_consensus;
     if (has_consensus) check_writer(sim, node);
-    if (sim->options.no_writes) return;
+    if (sim->options.no_writes || sim->options.is_idle) return;
     const int16_t *owners = cluster_slot_owners(node->core);
     for (uint64_t count = prng_below(&sim->prng, 4); count > 0; count--) {
         unsigned sample = (unsigned)prng_below(&sim->prng, SAMPLE_SLOTS);

@@ -8,6 +8,9 @@
 #include <stdio.h>
 
 #define HANG_MS 3600000 /* how long a hanging node is frozen: longer than any simulated outage */
+/* One outage in so many has no writes. Otherwise a restarted replica has nearly always missed some,
+ * which hides the other rules for a primary that stays away. */
+#define IDLE_SEEDS 7
 
 /* The cluster shapes to draw from. Classic mode uses only the first three. */
 static const struct {
@@ -200,6 +203,7 @@ struct outage_counts outage_history_play(const struct history *history, struct s
                       .keeps_files = options->keeps_files,
                       .has_aof = options->has_aof,
                       .syncs_every_write = options->syncs_every_write,
+                      .is_idle = history->seed % IDLE_SEEDS == 0,
                       .can_load_for_ever = true },
         .context = sim,
         .run = run,
@@ -214,8 +218,11 @@ struct outage_counts outage_history_play(const struct history *history, struct s
     await_whole(sim, "before");
     if (sim->options.has_consensus) share_settings(sim);
     sim_run(sim, prng_between(&sim->prng, 3000, 6000));
+    sim->options.is_idle = world.settings.is_idle;
+    if (sim->options.is_idle) sim_run(sim, 3000);
     if (sim->violation != NULL) return (struct outage_counts){ 0 };
     struct outage_result result = outage_play(&world, history->seed);
+    sim->options.is_idle = false;
     if (!result.is_alone) await_whole(sim, "after");
     return result.counts;
 }

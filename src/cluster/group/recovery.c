@@ -367,8 +367,9 @@ static bool has_crashed_at_once(const struct cluster *cluster, const struct peer
 
 /* Notes that this replica's promotion may lose data if the replica has not reached the offset that
  * its failed primary announced on the bus. The recovery rules do not show that if the replica still
- * hears a primary that the voters cannot reach. The missing bytes may be mere PINGs, but only the
- * primary knows that. */
+ * hears a primary that the voters cannot reach, or if the primary has crashed without an AOF, so
+ * that waiting was useless. The missing bytes may be mere PINGs, but only the primary knows that.
+ */
 static void note_known_lag(struct cluster *cluster, const struct peer *primary)
 {
     struct recovery *recovery = &cluster->group->recovery;
@@ -376,7 +377,10 @@ static void note_known_lag(struct cluster *cluster, const struct peer *primary)
         recovery->is_loss = false;
         return;
     }
-    if (!peer_is_failed(primary) || cluster->facts.offset >= primary->offset) return;
+    if (!peer_is_failed(primary)) return;
+    uint64_t named = failover_facts_of(cluster, primary).named.successor;
+    if (cluster->facts.offset >= MAX(primary->offset, named != HEARTBEAT_NO_SUCCESSOR ? named : 0))
+        return;
     recovery->is_loss = true;
     if (recovery->given_up_count == 0) recovery->given_up[recovery->given_up_count++] = primary->id;
 }

@@ -7,6 +7,10 @@
  * silent (verdict.c) and how long its lease lasts (promise.c). */
 #include "cluster/liveness/rules.h"
 
+/* After a crash without an AOF, a replica may lack the writes of one or two such periods. Waiting
+ * brings none of them back, but a greater loss is worth a wait and a report. */
+#define CRASH_LAG_MS 1000
+
 void successor_init(struct cluster *cluster)
 {
     cluster->successor =
@@ -19,24 +23,17 @@ uint64_t successor_written_offset(const struct cluster *cluster)
     return cluster->facts.offset - cluster->facts.control_size;
 }
 
-/* Sets the offsets that make a replica up to date. Under load a heartbeat overtakes the stream, and
- * a replica that is milliseconds behind must not wait for the node timeout. So it may lack a third
- * of the bytes since the previous heartbeats. A single write is still needed whole, and under a
- * steady load the replica lacks at most 4/3 of a heartbeat interval: 444 ms by default.
- *
- * After a crash without an AOF, waiting brings no write back. The replica may then lack what the
- * primary writes in a heartbeat timeout; a greater loss is worth a wait and a report. */
-static void name_offsets(struct cluster *cluster)
+/* Returns the offset that makes a replica up to date. Under load a heartbeat overtakes the stream,
+ * and a replica that is milliseconds behind must not wait for the node timeout. So it may lack a
+ * third of the bytes since the previous heartbeats. A single write is still needed whole, and under
+ * a steady load the replica lacks at most 4/3 of a heartbeat interval: 444 ms by default. */
+static uint64_t find_current_offset(const struct cluster *cluster)
 {
-    struct successor *successor = &cluster->successor;
     uint64_t written = successor_written_offset(cluster);
-    uint64_t recent = written - MIN(successor->round_offset, written);
+    ensure(written != HEARTBEAT_NO_SUCCESSOR);
     /* A primary that is shutting down waits for its stream, and its files may have all writes. */
-    if (cluster->facts.is_stopping) recent = 0;
-    successor->offset = written - recent / 3;
-    ensure(successor->offset != HEARTBEAT_NO_SUCCESSOR);
-    successor->crash_offset =
-        recent == 0 ? 0 : written - MIN(HEARTBEAT_ROUNDS * recent, written - 1);
+    if (cluster->facts.is_stopping) return written;
+    return written - (written - MIN(cluster->successor.round_offset, written)) / 3;
 }
 
 bool successor_review(struct cluster *cluster)
@@ -49,10 +46,7 @@ bool successor_review(struct cluster *cluster)
      * the primary has a longer lease. Do not begin to announce such a replica while the voters are
      * unreachable: they would not hear it, and the longer lease would end. */
     if (!had_one && cluster->heartbeats.deaf_ms == cluster->now_ms) has_one = false;
-    if (has_one)
-        name_offsets(cluster);
-    else
-        successor->offset = HEARTBEAT_NO_SUCCESSOR;
+    successor->offset = has_one ? find_current_offset(cluster) : HEARTBEAT_NO_SUCCESSOR;
     if (had_one || has_one) successor->named_ms = cluster->now_ms;
     /* When no replica is fit to take over any more, send the voters a PONG with this primary's
      * current offset. No verdict depends on it: the heartbeats name that offset too. */
@@ -62,8 +56,13 @@ bool successor_review(struct cluster *cluster)
 
 void successor_on_round(struct cluster *cluster)
 {
-    if (peer_is_owner(cluster->me))
-        cluster->successor.round_offset = successor_written_offset(cluster);
+    struct successor *successor = &cluster->successor;
+    if (!peer_is_owner(cluster->me)) return;
+    successor->round_offset = successor_written_offset(cluster);
+    if (cluster->now_ms - successor->period_ms < CRASH_LAG_MS) return;
+    successor->crash_offset = successor->period_offset;
+    successor->period_offset = successor->round_offset;
+    successor->period_ms = cluster->now_ms;
 }
 
 bool cluster_lacks_successor(const struct cluster *cluster)
@@ -77,6 +76,8 @@ uint64_t successor_present_offset(const struct cluster *cluster)
      * voters keep the offset that it reported when it last served. */
     bool serves = cluster->shown.is_data_checked && !cluster->shown.is_data_lost;
     if (!peer_is_owner(cluster->me) || !serves) return 0;
-    bool needs_all = cluster->options.has_aof || cluster_lacks_successor(cluster);
-    return needs_all ? successor_written_offset(cluster) : cluster->successor.crash_offset;
+    if (cluster->options.has_aof || cluster_lacks_successor(cluster))
+        return successor_written_offset(cluster);
+    uint64_t lower = MAX(cluster->successor.crash_offset, 1);
+    return lower < cluster->successor.offset && !cluster->facts.is_stopping ? lower : 0;
 }

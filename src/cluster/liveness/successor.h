@@ -11,7 +11,10 @@ struct successor {
     /* The offset that a replica needs to replace this primary, as the primary's heartbeats now
      * announce it. */
     uint64_t offset;
-    uint64_t crash_offset; /* a lower one that suffices after a crash without an AOF; 0: none */
+    /* Where the last write ended when the present period began, at `period_ms`, and when the one
+     * before did. The latter suffices after a crash without an AOF. */
+    uint64_t period_offset, crash_offset;
+    time_ms period_ms;
     /* Where the last write ended at the previous round of heartbeats; UINT64_MAX: unknown. */
     uint64_t round_offset;
     time_ms named_ms; /* until when the heartbeats have named a successor; 0: they never have */

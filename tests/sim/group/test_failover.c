@@ -243,6 +243,26 @@ START_TEST(a_replica_that_still_hears_its_failed_primary_reports_a_loss_if_it_la
 }
 END_TEST
 
+/* Without an AOF the writes are gone with the process, so the replica takes over at once. It must
+ * report them if it lacks those of the last heartbeat (odd runs), and nothing otherwise. */
+START_TEST(a_replica_that_replaces_a_crashed_primary_at_once_reports_a_loss_if_it_lags)
+{
+    struct sim *sim =
+        shape_at_default_timeouts((struct sim_options){ .primaries = 3, .replicas = 1 }, _i);
+    bool lags = _i % 2 == 1;
+    sim_run(sim, 5000);
+    sim_node(sim, REPLICA(0, 0))->group.gets_no_writes = lags;
+    sim_run(sim, 400);
+    sim->options.is_idle = true;
+    sim_run(sim, 500);
+    sim_crash(sim, PRIMARY(0));
+    expect_within(sim, sim_may_write(sim, REPLICA(0, 0)), 1000);
+    sim_run(sim, 1000);
+    ck_assert_uint_eq(cluster_loss_count(sim_core(sim, REPLICA(0, 0))), lags);
+    sim_destroy(sim);
+}
+END_TEST
+
 /* The voters' disks are so slow that a candidate's first election attempts time out before the
  * votes are saved. The replica with the most data must still win. */
 START_TEST(the_best_replica_wins_although_classic_voters_have_slow_disks)
@@ -794,6 +814,8 @@ int main(void)
         3);
     tcase_add_loop_test(
         tcase, a_replica_that_still_hears_its_failed_primary_reports_a_loss_if_it_lags, 1, 13);
+    tcase_add_loop_test(
+        tcase, a_replica_that_replaces_a_crashed_primary_at_once_reports_a_loss_if_it_lags, 1, 9);
     tcase_add_loop_test(tcase, the_best_replica_wins_although_classic_voters_have_slow_disks, 1,
                         31);
     tcase_add_test(tcase, a_classic_primary_whose_disk_fails_still_stops);

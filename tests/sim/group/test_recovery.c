@@ -35,6 +35,13 @@ static void stop(struct sim *sim, sim_who who)
     expect_within(sim, sim_core(sim, who) == NULL, 5000);
 }
 
+/* A replica that misses a write is never promoted, which would hide the rule under test. */
+static void end_writes(struct sim *sim)
+{
+    sim->options.no_writes = true;
+    sim_run(sim, 2000);
+}
+
 static void start_all_but(struct sim *sim, sim_who absent)
 {
     for (unsigned who = 0; who < sim_node_count(sim); who++)
@@ -103,11 +110,12 @@ START_TEST(a_former_primary_serves_again_when_its_successor_dies)
 }
 END_TEST
 
-/* A shard must wait for a primary that was shut down cleanly, and not promote an outdated replica.
+/* A shard must wait for a primary that was shut down cleanly, and not promote a restarted replica.
  * The voters must remember the announced shutdown even after they have restarted. */
 START_TEST(a_primary_that_was_stopped_is_awaited)
 {
     struct sim *sim = world_of(3, 1, _i ? PLANT_STOP_IS_FAILURE : PLANT_NONE);
+    end_writes(sim);
     stop(sim, REPLICA(0, 0));
     sim_run(sim, 1000);
     stop(sim, PRIMARY(0));
@@ -335,6 +343,7 @@ END_TEST
 START_TEST(a_primary_that_was_stopped_after_all_others_is_awaited)
 {
     struct sim *sim = world_of(3, 1, _i ? PLANT_STOPPED_VOTER_CRASHED : PLANT_NONE);
+    end_writes(sim);
     for (unsigned who = sim_node_count(sim); who-- > 0;) stop(sim, who);
     start_all_but(sim, PRIMARY(0));
     expect_service(sim, _i);

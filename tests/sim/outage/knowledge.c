@@ -1,6 +1,6 @@
 /* Models what the voters can know, by the rules of docs/internals/elections.md: whether an absent
- * primary has failed, and whether a node has missed writes. The model uses only the injected faults, not
- * any node's records.
+ * primary has failed, and whether a node has missed writes. The model uses only the injected
+ * faults, not any node's records.
  *
  * Much depends on which packet or save came first, so each fact has a worst-case and a best-case
  * value. A shard must serve when the worst case allows it, and must not serve unless the best case
@@ -80,6 +80,7 @@ static bool may_seem_to_miss_writes(struct outage *outage, const struct outage_n
                                     bool is_known)
 {
     const struct outage_shard *shard = node->shard;
+    if (outage->settings->is_idle && node->copy.offset >= shard->served.offset) return false;
     if (find_process(outage, shard) != NULL) {
         NODES_EACH(outage, voter) is_known &= voter->core == NULL || has_settled(outage, voter);
         return !is_known;

@@ -36,6 +36,7 @@ struct outage_settings {
     enum loss_policy accept_loss;
     bool has_consensus, has_names;
     bool keeps_files, has_aof, syncs_every_write;
+    bool is_idle;           /* no client writes during the outage, nor just before it */
     bool can_load_for_ever; /* the simulator can start a node that never finishes loading */
 };
 
