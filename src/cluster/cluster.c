@@ -66,7 +66,8 @@ static struct cluster *cluster_alloc(const struct cluster_options *options, uint
     cluster->hash_key.words[0] = prng_next(&cluster->prng);
     cluster->hash_key.words[1] = prng_next(&cluster->prng);
     /* Of two processes the one that started later has the greater number; 0 means unknown. */
-    cluster->incarnation = (uint64_t)wall_ms << 20 | (prng_next(&cluster->prng) >> 44) | 1;
+    cluster->incarnation = (uint64_t)wall_ms << INCARNATION_SHIFT |
+                           prng_next(&cluster->prng) >> (64 - INCARNATION_SHIFT) | 1;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) cluster->owner[slot] = -1;
     options_adopt(cluster, options);
     timers_init(cluster);

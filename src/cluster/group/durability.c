@@ -24,6 +24,18 @@ static struct shard_position own_position(const struct cluster *cluster)
     return (struct shard_position){ cluster->facts.epoch.config_epoch, cluster->facts.offset };
 }
 
+/* The range of the record can only be extended by a greater incarnation, and the wall clock alone
+ * does not give one: it may have been set back, or not have moved since the last start. So this
+ * process then counts as started a millisecond after the record's writer. It keeps its random bits,
+ * because an earlier process may have started on the same record and died before it saved. */
+void durability_init(struct cluster *cluster)
+{
+    uint64_t last = cluster->group->durability.record.last;
+    if (cluster->incarnation > last) return;
+    uint64_t behind_ms = (last >> INCARNATION_SHIFT) - (cluster->incarnation >> INCARNATION_SHIFT);
+    cluster->incarnation += (behind_ms + 1) << INCARNATION_SHIFT;
+}
+
 void durability_forget(struct cluster *cluster)
 {
     cluster->group->durability = (struct durability){ .is_checked = true };
@@ -58,8 +70,8 @@ void durability_on_facts(struct cluster *cluster)
     durability->is_checked = true;
     if (record->last != 0) group_review_soon(cluster);
     /* nodes.conf names the earlier runs of this node that left all acknowledged writes on disk, as
-     * a range of incarnations (run numbers). Ignore the range unless it lies below this run's
-     * number, which can fail if the clock was set back. */
+     * a range of incarnations (run numbers). The range lies below this run's number, unless the
+     * record is damaged and leaves no greater one. */
     if (record->last == 0 || record->last >= cluster->incarnation) return;
     if (!has_loaded_all(cluster, record)) return;
     durability->first = record->first;

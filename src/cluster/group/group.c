@@ -23,6 +23,7 @@ void group_init(struct cluster *cluster)
 {
     struct group *group = cluster->group;
     if (IS_CLASSIC(cluster)) *group = (struct group){ .reason = "this node runs Valkey" };
+    durability_init(cluster);
     /* Derive the id of this node's metadata file without the random generator. A cluster that never
      * uses consensus then draws the same random numbers as it would without this code. */
     if (group->store_id == 0) group->store_id = hash_integer(cluster->incarnation) | 1;

@@ -246,6 +246,7 @@ void in_sync_review(struct cluster *cluster);
  * the process `incarnation`. */
 bool durability_covers(const struct cluster *cluster, uint64_t incarnation);
 bool durability_is_vouching(const struct cluster *cluster);
+void durability_init(struct cluster *cluster);
 void durability_on_facts(struct cluster *cluster);
 void durability_forget(struct cluster *cluster);
 void durability_review(struct cluster *cluster);

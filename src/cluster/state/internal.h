@@ -51,6 +51,10 @@
 /* From so many nodes on, what all would do in the same moment is spread, or left to a few. */
 #define CROWD 64u
 
+/* An incarnation is the wall time of the process's start in milliseconds, above so many random
+ * bits. */
+#define INCARNATION_SHIFT 20
+
 #define TICK_MS 100 /* classic rules that are told "per tick" */
 
 /* For printf: buffer_printf(into, "node " ID_FORMAT, ID_TEXT(peer->id)). */

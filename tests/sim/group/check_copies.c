@@ -193,8 +193,7 @@ void check_copy_died(struct sim_node *node)
     cluster_in_sync_view(node->core, &view);
     struct process process = cluster_process(node->core);
     bool is_safe = (node->options.syncs_every_write || node->sync.has_stopped_cleanly) &&
-                   !node->is_classic && !node->disk_fails &&
-                   !exempt_if(EXEMPT_WALL_CLOCK_JUMP, node->wall_offset_ms != 0);
+                   !node->is_classic && !node->disk_fails;
     bool has_noted = node->state == NODE_RUNNING && view.copies > 0;
     if (!is_safe)
         copy->incarnation = 0;
@@ -213,9 +212,8 @@ void check_consent_needed(struct sim *sim, const struct sim_node *node)
         struct process process = { other->id, other->sync.copy.incarnation };
         if (metadata_shard_of(record->metadata, &other->id) != shard) continue;
         if (!in_sync_set_has(record->metadata, &process)) continue;
-        if (!exempt_if(EXEMPT_WALL_CLOCK_JUMP, other->wall_offset_ms != 0))
-            sim_fail(sim, "heals-by-itself", "node %u asks for consent, but node %u has all",
-                     node->index, i);
+        sim_fail(sim, "heals-by-itself", "node %u asks for consent, but node %u has all",
+                 node->index, i);
     }
 }
 

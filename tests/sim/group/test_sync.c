@@ -245,6 +245,25 @@ START_TEST(a_power_cut_of_all_heals_by_itself_if_every_write_is_synced)
 }
 END_TEST
 
+/* A machine may boot with an old time. Two starts within a millisecond look the same to the node.
+ */
+START_TEST(a_power_cut_of_all_heals_by_itself_although_the_clocks_go_back)
+{
+    struct sim *sim = one_shard(2, 0, ALL_NODES);
+    for (int cuts = 0; cuts < 3; cuts++) {
+        cut_power(sim);
+        for (unsigned i = 0; i < 3; i++) sim_node(sim, i)->wall_offset_ms -= 3600000;
+        start_all(sim);
+        /* The second cut interrupts the recovery, so one record must cover two processes. */
+        if (cuts == 0)
+            sim_run(sim, 30);
+        else
+            wait_for(sim, has_all_copies, 10000, 0);
+    }
+    heal_and_finish(sim, has_all_copies);
+}
+END_TEST
+
 START_TEST(a_clean_stop_of_all_heals_by_itself)
 {
     struct sim *sim = one_shard(2, 0, 0);
@@ -670,6 +689,7 @@ int main(void)
     tcase_add_loop_test(tcase, a_running_member_replaces_a_primary_that_has_restarted, 0, 2);
     tcase_add_test(tcase, no_member_syncs_from_a_primary_that_was_downgraded);
     tcase_add_loop_test(tcase, a_power_cut_of_all_heals_by_itself_if_every_write_is_synced, 0, 2);
+    tcase_add_test(tcase, a_power_cut_of_all_heals_by_itself_although_the_clocks_go_back);
     tcase_add_test(tcase, a_clean_stop_of_all_heals_by_itself);
     tcase_add_loop_test(tcase, a_power_cut_that_may_have_taken_writes_waits_for_consent, 0, 4);
     tcase_add_test(tcase, consent_at_every_node_promotes_only_one);
