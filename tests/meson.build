@@ -53,8 +53,6 @@ if check_dep.found()
     [sim_program, '3654',
       ['--outage', '--no-consensus', '--primaries', '3', '--replicas', '1', '--histories', '1'],
       'waits-for-data: row 5'],
-    # After a stalled disk and a power cut, a member returns to classic mode while its group is on.
-    [sim_program, '116300309', ['--consensus', '--histories', '1'], 'no-classic-member: node 4'],
     # In classic mode without leases, a shard does not heal in time after an outage.
     [deep_program, '4200', ['--outage', '--mode', 'classic'], 'heals-in-time: row 5'],
   ]

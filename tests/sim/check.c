@@ -159,6 +159,7 @@ static void check_epoch_shown(struct sim *sim, struct sim_node *from,
 void check_sent(struct sim *sim, struct sim_node *from, struct sim_node *to,
                 const struct cluster_message *message)
 {
+    check_group_sent(from, message);
     if (sim->options.keeps_no_disk) return;
     if (message->type == MESSAGE_AUTH_ACK) check_vote(sim, from, to, message);
     if (message->type == MESSAGE_AUTH_REQUEST) check_asked(sim, from, message);

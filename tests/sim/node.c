@@ -96,6 +96,7 @@ void node_start(struct sim *sim, struct sim_node *node)
     sim_note(sim, node, "-- process starts");
     check_started(sim, node);
     if (sim->options.has_consensus) check_group_step(sim, node);
+    node->group.is_entry_private = false; /* its mode comes from nodes.conf */
     sim_put(sim, EVENT_TICK, node->index, sim->now_us + (time_us)prng_below(&sim->prng, TICK_US),
             node->process);
     node_input(sim, node, (struct sim_input){ .type = CLUSTER_FACTS });
@@ -121,6 +122,7 @@ void node_die(struct sim *sim, struct sim_node *node, bool is_silent)
     }
     sim_note(sim, node, is_silent ? "-- machine is gone" : "-- process is gone");
     check_died(sim, node, is_silent);
+    check_group_died(node);
     disk_process_died(sim, node);
     exports_process_died(node);
     files_process_died(sim, node, is_silent);
@@ -244,6 +246,7 @@ static bool node_save(struct sim *sim, struct sim_node *node, bool may_fail)
     struct group_view view;
     cluster_group_view(node->core, &view);
     if (view.mode != MODE_CLASSIC) node->group.has_lost_group = false;
+    node->group.is_entry_private = false;
     check_saved(sim, node);
     return true;
 }

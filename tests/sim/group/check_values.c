@@ -341,9 +341,29 @@ void check_group_step(struct sim *sim, struct sim_node *node)
     if (is_new && view.mode == MODE_CONSENSUS && seen->mode != MODE_CONSENSUS)
         for (uint32_t i = 0; i < sim->node_count; i++) check_stays(sim, &sim->nodes[i]);
     if (seen->mode == MODE_CLASSIC && view.mode != MODE_CLASSIC) check_entered_group(sim, node);
+    if (seen->mode != view.mode)
+        seen->is_entry_private = seen->mode == MODE_CLASSIC && view.mode == MODE_CONSENSUS;
     seen->mode = view.mode;
     if (view.group_number != 0 || view.mode == MODE_CLASSIC) seen->group_number = view.group_number;
     seen->version = view.version;
+}
+
+void check_group_sent(struct sim_node *node, const struct cluster_message *message)
+{
+    struct group_message read;
+    if (!node->group.is_entry_private || message->type != MESSAGE_GROUP) return;
+    if (group_message_read(message->payload, &read) != ERR_NONE) return;
+    node->group.is_entry_private = read.group_number != node->group.group_number;
+}
+
+/* A node that dies before its entry is saved or shown has not left the group. To all others it is a
+ * member that has not heard of its admission yet. */
+void check_group_died(struct sim_node *node)
+{
+    COVERAGE_MARK("entry-dies-unsaved", node->group.is_entry_private);
+    if (exempt_if(EXEMPT_UNSAVED_ENTRY, node->group.is_entry_private))
+        node->group.mode = MODE_CLASSIC;
+    node->group.is_entry_private = false;
 }
 
 void check_classic_election(struct sim *sim, struct sim_node *winner)

@@ -40,6 +40,8 @@ void check_reads(struct sim *sim);
 /* check_values.c: checks the metadata that the consensus commits. */
 /* Call this after a step of the node's core, before the step's effects are performed. */
 void check_group_step(struct sim *sim, struct sim_node *node);
+void check_group_sent(struct sim_node *node, const struct cluster_message *message);
+void check_group_died(struct sim_node *node);
 void check_classic_election(struct sim *sim, struct sim_node *winner);
 void check_order_given(struct sim *sim, struct sim_node *node, const struct cluster_answer *answer);
 void check_order_answered(struct sim *sim, struct sim_node *node,

@@ -51,6 +51,9 @@ struct group_node {
     struct stamp accepted;
     /* The `group_number` that the node had when it last left consensus mode for classic mode. */
     uint64_t left_number;
+    /* This process has entered a group that is on, but has neither saved that in nodes.conf nor
+     * shown it in a message. */
+    bool is_entry_private;
     uint64_t store_id; /* the id of the node's saved consensus state, as last observed */
     bool lacks_file;   /* the node has lost its metadata file, and has not yet saved a new one */
     /* Since a downgrade to Valkey, the node's nodes.conf has not recorded a consensus group. */

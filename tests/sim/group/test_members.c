@@ -26,6 +26,28 @@ START_TEST(a_replica_that_takes_over_before_it_is_a_member_gives_the_slots_back)
 }
 END_TEST
 
+/* The save of its entry stalls. The node then starts in classic mode, as if it had never
+ * heard of its admission, and must enter again. */
+START_TEST(a_node_that_loses_power_before_its_entry_is_saved_enters_again)
+{
+    struct sim *sim = shape_in_classic(3, 1, _i);
+    const sim_who outsider = REPLICA(1, 0);
+    sim_crash(sim, outsider);
+    all_say(sim, CONSENSUS_YES);
+    expect_within(sim, view_of(sim, PRIMARY(1)).mode == MODE_CONSENSUS, 15000);
+    sim_restart(sim, outsider, RESTART_WITH_DATA);
+    sim_set_disk(sim, outsider, false, 500);
+    expect_within(sim, view_of(sim, outsider).mode == MODE_CONSENSUS, 15000);
+    sim_power_off(sim, outsider);
+    sim_set_disk(sim, outsider, false, 0);
+    sim_restart(sim, outsider, RESTART_WITH_DATA);
+    sim_expect_no_violation(sim);
+    ck_assert_int_eq(view_of(sim, outsider).mode, MODE_CLASSIC);
+    expect_reached("entry-dies-unsaved");
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
 /* Replaces the shard id `from` with `to` in the text of a nodes.conf. The arguments are node ids,
  * because a new shard takes the id of its primary. */
 static void rename_shard(struct buffer *conf, struct node_id from, struct node_id to)
@@ -138,6 +160,8 @@ int main(void)
     TCase *tcase = tcase_create("group members");
     tcase_add_loop_test(tcase, a_replica_that_takes_over_before_it_is_a_member_gives_the_slots_back,
                         1, 4);
+    tcase_add_loop_test(tcase, a_node_that_loses_power_before_its_entry_is_saved_enters_again, 1,
+                        4);
     tcase_add_loop_test(tcase, two_owners_with_one_shard_id_switch_to_consensus, 1, 4);
     tcase_add_loop_test(
         tcase, a_node_whose_former_self_was_removed_is_not_ready_until_it_is_a_replica, 1, 4);
