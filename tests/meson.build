@@ -49,10 +49,6 @@ if check_dep.found()
 
   # Histories that are known to fail: the simulator, the seed, its options, and the violation.
   foreach known : [
-    # In classic mode, a node gives up a better copy after 56 s instead of 60.
-    [sim_program, '3654',
-      ['--outage', '--no-consensus', '--primaries', '3', '--replicas', '1', '--histories', '1'],
-      'waits-for-data: row 5'],
     # In classic mode without leases, a shard does not heal in time after an outage.
     [deep_program, '4200', ['--outage', '--mode', 'classic'], 'heals-in-time: row 5'],
   ]

@@ -43,7 +43,7 @@ sim_program = executable('sim', 'main.c',
   dependencies: [hooks_deps['cluster'], base_dep])
 
 foreach name : ['failover', 'formation', 'health', 'members', 'owners', 'regressions', 'silence',
-    'world']
+    'waits', 'world']
   test('sim/' + name,
     executable('sim_' + name, 'test_' + name + '.c',
       include_directories: [src_inc, tests_inc], link_with: sim_world, link_args: test_link_args,

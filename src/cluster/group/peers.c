@@ -203,16 +203,28 @@ time_ms group_removal_ms(const struct cluster *cluster)
     return wanted_ms > 0 ? wanted_ms : DEAD_MS;
 }
 
-time_ms group_peer_absent_ms(const struct cluster *cluster, const struct peer *peer)
+static time_ms last_heard_ms(const struct cluster *cluster, const struct peer *peer)
 {
     time_ms heard_ms = MAX(MAX(peer->data_received_ms, peer->answered_ms), peer->created_ms);
-    return cluster->now_ms - MAX(heard_ms, cluster->group->began_ms);
+    return MAX(heard_ms, cluster->group->began_ms);
+}
+
+/* A peer may run and take writes for seconds after its last message, so it is absent only since the
+ * first question that it has left open. A pause of this process dates that question anew. The bound
+ * of a node timeout keeps repeated pauses from prolonging a wait for ever. */
+time_ms group_peer_absent_ms(const struct cluster *cluster, const struct peer *peer)
+{
+    time_ms heard_ms = last_heard_ms(cluster, peer);
+    time_ms asked_ms = earlier_ms(peer->heartbeat.waiting_ms, peer->ping_sent_ms);
+    asked_ms = MIN(asked_ms, heard_ms + cluster->options.node_timeout_ms);
+    return cluster->now_ms - MAX(heard_ms, asked_ms);
 }
 
 bool group_peer_is_dead(const struct cluster *cluster, const struct peer *peer, time_ms for_ms)
 {
     if (peer == cluster->me || (peer_is_healthy(peer) && peer_is_placed(peer))) return false;
-    return group_peer_absent_ms(cluster, peer) >= for_ms && group_peer_is_silent(cluster, peer);
+    return cluster->now_ms - last_heard_ms(cluster, peer) >= for_ms &&
+           group_peer_is_silent(cluster, peer);
 }
 
 struct peer *group_find_voter(const struct cluster *cluster, const struct voter_identity *voter)
