@@ -190,10 +190,10 @@ static void share_settings(struct sim *sim)
     if (sim->options.sync_copies > 0) sim_set_copies(sim, 0, sim->options.sync_copies);
 }
 
-struct outage_counts outage_history_play(const struct history *history, struct sim *sim)
+struct outage_world outage_world_of(struct sim *sim)
 {
     const struct cluster_options *options = &sim->nodes[0].options;
-    struct outage_world world = {
+    return (struct outage_world){
         .settings = { .node_count = sim->node_count,
                       .node_timeout_ms = options->node_timeout_ms,
                       .silence_timeout_ms = options->silence_timeout_ms,
@@ -215,6 +215,11 @@ struct outage_counts outage_history_play(const struct history *history, struct s
         .note = note,
         .fail = fail,
     };
+}
+
+struct outage_counts outage_history_play(const struct history *history, struct sim *sim)
+{
+    struct outage_world world = outage_world_of(sim);
     await_whole(sim, "before");
     if (sim->options.has_consensus) share_settings(sim);
     sim_run(sim, prng_between(&sim->prng, 3000, 6000));

@@ -6,6 +6,7 @@
 #include "sim/history.h"
 
 void outage_history_draw(struct history *history);
+struct outage_world outage_world_of(struct sim *sim);
 struct outage_counts outage_history_play(const struct history *history, struct sim *sim);
 
 #endif

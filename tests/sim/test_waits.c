@@ -1,5 +1,7 @@
 /* Scenarios of shards in classic mode that wait for an absent node. */
 #include "sim/group/story_test.h"
+#include "sim/outage/internal.h"
+#include "sim/outage_history.h"
 
 #define MINUTE_MS 60000
 
@@ -34,9 +36,47 @@ START_TEST(the_minute_begins_no_sooner_than_the_primary_fails)
 }
 END_TEST
 
+static void watch(struct outage *outage, time_ms duration_ms)
+{
+    for (; duration_ms > 0 && !outage->has_failed; duration_ms -= OUTAGE_POLL_MS)
+        outage_step(outage);
+}
+
+/* The voters have saved their votes, but not the outcome. For all they know the winner may serve,
+ * so the former primary gets no lease until the winner is back. */
+START_TEST(a_shard_awaits_a_winner_that_its_voters_have_forgotten)
+{
+    struct sim *sim = sim_create(&(struct sim_options){ .primaries = 3,
+                                                        .replicas = 1,
+                                                        .seed = (uint64_t)_i,
+                                                        .files = SIM_FILES_NONE,
+                                                        .has_outage = true });
+    wait_for(sim, sim_is_healthy, 20000, PRIMARY(0));
+    sim_run(sim, 5000);
+    struct outage_world world = outage_world_of(sim);
+    struct outage outage;
+    outage_init(&outage, &world);
+    struct outage_node *winner = &outage.nodes[sim_index(sim, REPLICA(0, 0))];
+    outage_act(&outage, &outage.nodes[0], OUTAGE_CRASH);
+    expect_within(sim, sim_is_primary(sim, winner->who), 5000);
+    NODES_EACH(&outage, node) if (node->core != NULL) outage_act(&outage, node, OUTAGE_POWER_OFF);
+    NODES_EACH(&outage, node) if (node != winner) outage_act(&outage, node, OUTAGE_START);
+    watch(&outage, MINUTE_MS);
+    sim_expect_no_violation(sim);
+    expect_reached("voters-do-not-know-winner");
+    ck_assert_uint_eq(writer_of(sim, 0), NOBODY);
+    outage_act(&outage, winner, OUTAGE_START);
+    watch(&outage, 20000);
+    sim_expect_no_violation(sim);
+    ck_assert(outage_is_over(&outage));
+    sim_destroy(sim);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tcase = tcase_create("waits");
     tcase_add_loop_test(tcase, the_minute_begins_no_sooner_than_the_primary_fails, 0, 8);
+    tcase_add_loop_test(tcase, a_shard_awaits_a_winner_that_its_voters_have_forgotten, 1, 4);
     return run_stories(tcase, "waits");
 }

@@ -89,6 +89,9 @@ static void check_deadline(struct outage *outage, struct outage_shard *shard, bo
     bool lacks_voters = needs_election(outage, shard) && lacks_voters_with_lease(outage);
     if (lacks_voters && facts.primary == ORACLE_HEARD) shard->unelected_ms += OUTAGE_POLL_MS;
     bool lacks_lease = facts.primary == ORACLE_HEARD && truth_awaits_candidate(outage, shard);
+    bool is_win_unknown = truth_has_unknown_winner(outage, shard);
+    COVERAGE_MARK("voters-do-not-know-winner", is_win_unknown && due.wait_ms != TIME_NEVER);
+    lacks_lease |= is_win_unknown;
     if (exempt_if(EXEMPT_FAILED_CANDIDATE, lacks_voters || lacks_lease)) due.wait_ms = TIME_NEVER;
     if (shard->is_served || due.row != shard->due.row || due.wait_ms != shard->due.wait_ms) {
         char text[96];

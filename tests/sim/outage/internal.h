@@ -158,6 +158,9 @@ bool truth_allows_rescue(struct outage *outage);
 /* Whether, in classic mode, an absent replica has received votes to replace the shard's primary,
  * and so may have won that election. */
 bool truth_awaits_candidate(struct outage *outage, const struct outage_shard *shard);
+/* The same, if that replica has in fact won, but no running node knows that: it failed before they
+ * had heard of it, or they did before they had saved it. */
+bool truth_has_unknown_winner(struct outage *outage, const struct outage_shard *shard);
 bool truth_has_more(const struct outage_copy *a, const struct outage_copy *b);
 /* Whether `node` has already synced from `winner`, the shard's new primary. A replica can sync, and
  * get that primary's first writes, between two of the simulator's polls of the nodes. */
@@ -178,6 +181,9 @@ bool knowledge_is_recent(struct outage *outage, const struct outage_node *node, 
  * its next attempt to load. */
 bool knowledge_has_crashed_load(const struct outage *outage, const struct outage_node *node,
                                 bool at_best);
+
+/* Begins to watch a healthy cluster (outage.c). */
+void outage_init(struct outage *outage, const struct outage_world *world);
 
 /* Running and checking an outage (check.c). */
 /* Runs the simulation for OUTAGE_POLL_MS, and checks the invariants. */

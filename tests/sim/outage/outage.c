@@ -292,19 +292,26 @@ static void bring_back_all(struct outage *outage)
     }
 }
 
+void outage_init(struct outage *outage, const struct outage_world *world)
+{
+    const struct outage_settings *settings = &world->settings;
+    *outage = (struct outage){ .world = world, .settings = settings, .result.counts.outages = 1 };
+    ensure(settings->node_count <= OUTAGE_NODES_MAX);
+    for (unsigned who = 0; who < settings->node_count; who++) outage->nodes[who].who = who;
+    outage->result.has_only_stops = settings->keeps_files && settings->accept_loss != LOSS_YES;
+    truth_find_shards(outage);
+    truth_refresh(outage);
+    outage->version = 0; /* read the metadata again, now that all node ids are known */
+    step(outage);
+}
+
 struct outage_result outage_play(const struct outage_world *world, uint64_t seed)
 {
     const struct outage_settings *settings = &world->settings;
-    struct outage outage = { .world = world, .settings = settings, .result.counts.outages = 1 };
+    struct outage outage;
+    outage_init(&outage, world);
     struct prng prng;
     prng_init(&prng, seed * 7 + 5);
-    ensure(settings->node_count <= OUTAGE_NODES_MAX);
-    for (unsigned who = 0; who < settings->node_count; who++) outage.nodes[who].who = who;
-    outage.result.has_only_stops = settings->keeps_files && settings->accept_loss != LOSS_YES;
-    truth_find_shards(&outage);
-    truth_refresh(&outage);
-    outage.version = 0; /* read the metadata again, now that all node ids are known */
-    step(&outage);
 
     bool only_stops = prng_chance(&prng, 1, 6);
     time_ms patience_ms = 2 * settings->node_timeout_ms + 2000;

@@ -267,6 +267,27 @@ bool truth_allows_rescue(struct outage *outage)
     return outage->settings->has_names;
 }
 
+static bool knows_primary(const struct outage_node *node, const struct outage_shard *shard)
+{
+    int16_t owner = cluster_slot_owners(node->core)[shard->slot];
+    return owner >= 0 && node_id_equal(cluster_peer_id(node->core, (size_t)owner), &shard->primary);
+}
+
+bool truth_has_unknown_winner(struct outage *outage, const struct outage_shard *shard)
+{
+    const struct outage_node *winner = truth_find_node(outage, &shard->primary);
+    if (winner == NULL || outage_node_runs(winner)) return false;
+    bool has_votes = false;
+    NODES_EACH(outage, voter)
+    {
+        if (!outage_node_runs(voter)) continue;
+        if (knows_primary(voter, shard)) return false;
+        for (uint32_t i = 0; i < voter->core->voting.cast_count; i++)
+            has_votes |= node_id_equal(&voter->core->voting.casts[i].candidate, &winner->id);
+    }
+    return has_votes;
+}
+
 bool truth_awaits_candidate(struct outage *outage, const struct outage_shard *shard)
 {
     NODES_EACH(outage, voter)
