@@ -73,10 +73,39 @@ START_TEST(a_shard_awaits_a_winner_that_its_voters_have_forgotten)
 }
 END_TEST
 
+/* The bits of `_i` choose the nodes that lose their power before they have saved who has won. */
+START_TEST(a_shard_heals_if_any_node_remembers_the_winner)
+{
+    struct sim *sim = sim_create(&(struct sim_options){
+        .primaries = 3, .replicas = 1, .seed = 1, .files = SIM_FILES_NONE, .has_outage = true });
+    wait_for(sim, sim_is_healthy, 20000, PRIMARY(0));
+    sim_run(sim, 5000);
+    struct outage_world world = outage_world_of(sim);
+    struct outage outage;
+    outage_init(&outage, &world);
+    struct outage_node *winner = &outage.nodes[sim_index(sim, REPLICA(0, 0))];
+    outage_act(&outage, &outage.nodes[0], OUTAGE_CRASH);
+    expect_within(sim, sim_is_primary(sim, winner->who), 5000);
+    watch(&outage, OUTAGE_POLL_MS);
+    outage_act(&outage, winner, OUTAGE_POWER_OFF);
+    const sim_who others[] = { PRIMARY(1), PRIMARY(2), REPLICA(1, 0), REPLICA(2, 0) };
+    for (unsigned i = 0; i < COUNT_OF(others); i++)
+        if (_i >> i & 1)
+            outage_act(&outage, &outage.nodes[sim_index(sim, others[i])], OUTAGE_POWER_OFF);
+    NODES_EACH(&outage, node)
+    if (node != winner && node->core == NULL) outage_act(&outage, node, OUTAGE_START);
+    watch(&outage, MINUTE_MS);
+    sim_expect_no_violation(sim);
+    ck_assert(outage_is_over(&outage));
+    sim_destroy(sim);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tcase = tcase_create("waits");
     tcase_add_loop_test(tcase, the_minute_begins_no_sooner_than_the_primary_fails, 0, 8);
     tcase_add_loop_test(tcase, a_shard_awaits_a_winner_that_its_voters_have_forgotten, 1, 4);
+    tcase_add_loop_test(tcase, a_shard_heals_if_any_node_remembers_the_winner, 0, 15);
     return run_stories(tcase, "waits");
 }
