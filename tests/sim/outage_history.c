@@ -203,7 +203,6 @@ struct outage_world outage_world_of(struct sim *sim)
                       .keeps_files = options->keeps_files,
                       .has_aof = options->has_aof,
                       .syncs_every_write = options->syncs_every_write,
-                      .is_idle = history->seed % IDLE_SEEDS == 0,
                       .can_load_for_ever = true },
         .context = sim,
         .run = run,
@@ -223,7 +222,7 @@ struct outage_counts outage_history_play(const struct history *history, struct s
     await_whole(sim, "before");
     if (sim->options.has_consensus) share_settings(sim);
     sim_run(sim, prng_between(&sim->prng, 3000, 6000));
-    sim->options.is_idle = world.settings.is_idle;
+    sim->options.is_idle = world.settings.is_idle = history->seed % IDLE_SEEDS == 0;
     if (sim->options.is_idle) sim_run(sim, 3000);
     if (sim->violation != NULL) return (struct outage_counts){ 0 };
     struct outage_result result = outage_play(&world, history->seed);
