@@ -32,6 +32,11 @@ bool cluster_loss_awaits_me(const struct cluster *cluster, const struct loss_rec
     return losses_awaits(record, &cluster->me->id);
 }
 
+bool cluster_has_loaded_less(const struct cluster *cluster)
+{
+    return cluster->losses.has_loaded_less;
+}
+
 bool cluster_accepts_loss(const struct cluster *cluster)
 {
     return group_loss_policy(cluster) == LOSS_YES;

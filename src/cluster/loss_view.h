@@ -15,6 +15,8 @@ const struct loss_record *cluster_loss_at(const struct cluster *cluster, size_t 
 const struct loss_records *cluster_all_losses(const struct cluster *cluster);
 /* Whether the record names this node, which has not synced since. */
 bool cluster_loss_awaits_me(const struct cluster *cluster, const struct loss_record *record);
+/* Whether this node has restarted with less than it had, and has not served or synced since. */
+bool cluster_has_loaded_less(const struct cluster *cluster);
 /* Whether cluster-accept-loss is yes. */
 bool cluster_accepts_loss(const struct cluster *cluster);
 

@@ -61,11 +61,14 @@ struct rollback rollback_decide(const struct rollback_facts *facts)
     int64_t kept_offset = is_known ? rollback.fork.offset : latest_possible_fork(facts);
     bool is_ahead = facts->written_offset > kept_offset;
     if (facts->is_copy && !facts->is_given_up) return rollback;
+    /* An old snapshot from before the point where the shard went on has none of the lost writes. It
+     * would only use up the limit of files. */
+    bool is_outdated = facts->has_loaded_less && facts->written_offset <= facts->record_offset;
     if (is_known && is_ahead)
         rollback.file = ROLLBACK_COMMANDS;
     else if (is_known || !facts->has_data)
         return rollback;
-    else if (facts->is_given_up || (is_ahead && !is_of_other_shard(facts)))
+    else if ((facts->is_given_up && !is_outdated) || (is_ahead && !is_of_other_shard(facts)))
         rollback.file = ROLLBACK_SNAPSHOT;
     else
         return rollback;

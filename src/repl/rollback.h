@@ -10,8 +10,9 @@ struct rollback_facts {
     int64_t written_offset;      /* where the last write of a client ends */
     int64_t acknowledged_offset; /* the same without writes that probably had no reply */
     bool has_data;
-    bool is_copy;      /* the shard follows a source or an active cluster */
-    bool accepts_loss; /* cluster-accept-loss is yes */
+    bool has_loaded_less; /* the node has restarted on files that are older than its data were */
+    bool is_copy;         /* the shard follows a source or an active cluster */
+    bool accepts_loss;    /* cluster-accept-loss is yes */
     /* As of its snapshot. Valkey and releases before 0.7 tell of no former id. */
     const struct lineage *primary;
     /* A record of a loss names this node. The shard went on from `record_offset` of the history

@@ -377,10 +377,7 @@ static void note_known_lag(struct cluster *cluster, const struct peer *primary)
         recovery->is_loss = false;
         return;
     }
-    if (!peer_is_failed(primary)) return;
-    uint64_t named = failover_facts_of(cluster, primary).named.successor;
-    if (cluster->facts.offset >= MAX(primary->offset, named != HEARTBEAT_NO_SUCCESSOR ? named : 0))
-        return;
+    if (!peer_is_failed(primary) || cluster->facts.offset >= primary->offset) return;
     recovery->is_loss = true;
     if (recovery->given_up_count == 0) recovery->given_up[recovery->given_up_count++] = primary->id;
 }

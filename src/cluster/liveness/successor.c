@@ -58,7 +58,12 @@ void successor_on_round(struct cluster *cluster)
 {
     struct successor *successor = &cluster->successor;
     if (!peer_is_owner(cluster->me)) return;
-    successor->round_offset = successor_written_offset(cluster);
+    uint64_t written = successor_written_offset(cluster);
+    /* A replica may take over at once although it lacks these writes. It must know of them to
+     * report that (recovery.c), and gets no heartbeats unless it is a voter. */
+    bool may_lose = !cluster->options.has_aof && !cluster_lacks_successor(cluster);
+    if (may_lose && written > successor->round_offset) cluster->pong_to_shard = true;
+    successor->round_offset = written;
     if (cluster->now_ms - successor->period_ms < CRASH_LAG_MS) return;
     successor->crash_offset = successor->period_offset;
     successor->period_offset = successor->round_offset;

@@ -205,6 +205,7 @@ bool discard_prepare(struct node *node, const struct snapshot_result *result, bo
         .written_offset = last_write_offset(node),
         .acknowledged_offset = last_write_acknowledged_offset(node),
         .has_data = has_data,
+        .has_loaded_less = cluster_has_loaded_less(node->cluster),
         .is_copy = node->is_standby || node->follow->source.port != 0,
         .accepts_loss = cluster_accepts_loss(node->cluster),
         .primary = &primary,

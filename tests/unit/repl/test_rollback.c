@@ -16,6 +16,7 @@ static const struct {
     enum rollback_file file;
     int64_t fork;
     bool needs_record;
+    bool has_loaded_less;
 } rows[] = {
     /* clang-format off */
     /* The primary has taken over from this node's history at offset 1000. */
@@ -48,6 +49,9 @@ static const struct {
     { { 'a' }, { 'b' }, 900, .is_given_up = true, 'a', .file = ROLLBACK_NOTHING, .fork = 900 },
     { { 'a' }, { 'b' }, 901, .is_given_up = true, 'a', .file = ROLLBACK_COMMANDS, .fork = 900 },
     { { 'a' }, { 'b' }, 10, .is_given_up = true, 'e', .file = ROLLBACK_SNAPSHOT, .fork = -1 },
+    /* It has restarted on an old snapshot. */
+    { { 'a' }, { 'b' }, 900, .is_given_up = true, 'e', .file = ROLLBACK_NOTHING, -1, false, true },
+    { { 'a' }, { 'b' }, 901, .is_given_up = true, 'e', .file = ROLLBACK_SNAPSHOT, -1, false, true },
     /* clang-format on */
 };
 
@@ -73,6 +77,7 @@ TEST_LOOP(each_row_has_its_file_and_record, 0, COUNT_OF(rows))
         .written_offset = rows[_i].written,
         .acknowledged_offset = rows[_i].written - rows[_i].unacknowledged,
         .has_data = !rows[_i].is_empty,
+        .has_loaded_less = rows[_i].has_loaded_less,
         .is_copy = rows[_i].is_copy,
         .accepts_loss = rows[_i].is_cache,
         .primary = &primary,
