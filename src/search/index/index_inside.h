@@ -81,19 +81,19 @@ static inline uint64_t index_id_of_pair(struct tree_pair pair)
     return pair.number & INDEX_ID_MAX;
 }
 
-/* The dictionary of words also has terms that are no words. Each begins with one of these letters,
- * which no word does, since words are in lower case. */
+/* The dictionary of words also has terms that are no words. Each begins with one of these control
+ * characters, which no word has. */
 enum term_mark {
-    MARK_MISSING = 'M', /* the number of a field follows, which its documents lack */
-    MARK_STEM = 'S',    /* a stem follows */
-    MARK_STOP = 'W',    /* nothing follows: it has the places of all stop words, for slops */
+    MARK_MISSING = 1, /* the number of a field follows, which its documents lack */
+    MARK_STEM,        /* a stem follows */
+    MARK_STOP,        /* nothing follows: it has the places of all stop words, for slops */
 };
 
 #define STOP_WORDS_TERM bytes_of((const char[]){ MARK_STOP }, 1)
 
 static inline bool index_is_marked(struct bytes term)
 {
-    return term.size > 0 && term.data[0] >= 'A' && term.data[0] <= 'Z';
+    return term.size > 0 && term.data[0] >= MARK_MISSING && term.data[0] <= MARK_STOP;
 }
 
 #define MISSING_TERM_SIZE 3

@@ -137,7 +137,7 @@ class Words(eirtest.TestCase):
 
     def test_the_namespaces_of_langgraph_are_not_folded_also_after_a_reload(self):
         names = ["rené", "rene", "Rene", "田中太郎", "田中", "jones", "jone", "will", "ﬁn", "fin",
-                 "田中\u3000太郎"]
+                 "田中\u3000太郎", "W", "Sjone"]
         self.client.call("FT.CREATE", "i", *"""ON JSON SCHEMA $.prefix AS prefix TEXT $.key AS key
             TAG $.created_at AS created_at NUMERIC $.updated_at AS updated_at NUMERIC""".split())
         for name in names:
