@@ -654,7 +654,7 @@ FAILOVER_DIRECTORIES = ["src/cluster/election/", "src/cluster/group/", "src/clus
 ELIGIBILITY = "src/cluster/state/eligibility.h"
 RECOVERY_RULES = "src/cluster/election/recovery_rules.h"
 # A fault is first a question to the existing rules. Lower a limit when a rule goes; raise none.
-TIMES_MAX = 105
+TIMES_MAX = 104
 OBSTACLES_MAX = 15
 RECOVERY_INPUTS_MAX = 32
 

@@ -121,18 +121,19 @@ class Saving(RollbackCase):
 
     def test_a_replay_flushes_no_shard_and_names_what_it_leaves_out(self):
         self.begin()
+        key = eirtest.keys_of_slots([16000], "other")[16000]
+        self.cluster.primary_of(16000).call("SET", key, "before")
         self.primary.client().pipeline([["MULTI"], ["SET", LIST, 1], ["FLUSHDB"],
                                         ["SET", KEY, "lost"], ["EXEC"], ["FLUSHALL"]])
         result = self.replay_through_other_shard()
         self.assertEqual(result.returncode, 1)
         self.assertRegex(result.stdout + result.stderr, rb"(?s)FLUSHDB.*FLUSHALL")
-        self.assertEqual([self.replica.call("GET", key) for key in (LIST, *voters.KEYS[:2])],
-                         [b"1", b"lost", b"before"])
-        self.assertEqual(self.cluster.primary_of(16000).call("GET", voters.KEYS[4]), b"before")
+        self.assertEqual([self.replica.call("GET", key) for key in (LIST, KEY)], [b"1", b"lost"])
+        self.assertEqual(self.cluster.primary_of(16000).call("GET", key), b"before")
 
     def test_a_script_that_wrote_to_two_slots_is_replayed(self):
         self.begin()
-        keys = ["{%s}count" % key for key in voters.KEYS[:2]]
+        keys = eirtest.keys_of_slots([0, 1], "count").values()
         self.primary.call("EVAL", "redis.call('INCR', ARGV[1]); redis.call('INCR', ARGV[2])", 0,
                           *keys)
         self.assertEqual(self.replay_through_other_shard().returncode, 0)
