@@ -212,8 +212,6 @@ pinned_seeds = [
   [['--consensus'], '73314095', 'downgraded-successor-shows-no-slots'],
   # Both nodes lose their disks.
   [['--consensus'], '61371703', 'all-unnamed-nodes-are-wiped'],
-  # An upgraded member restarts before it could save that it is one.
-  [['--consensus'], '8402120', 'upgraded-member-forgets-group'],
   # The only primary is downgraded and upgraded while it is cut off.
   [['--consensus'], '40593747', 'only-primary-returns-from-downgrade'],
   # A primary that is cut off gets BUMPEPOCH in classic mode.

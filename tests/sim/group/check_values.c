@@ -327,10 +327,7 @@ void check_group_step(struct sim *sim, struct sim_node *node)
     if (view.rescue_ballot != 0 && view.store != NULL && view.metadata != NULL)
         check_rescue(sim, node, &view);
     if (view.store != NULL) look_for_off(sim, node, &view);
-    COVERAGE_MARK("upgraded-member-forgets-group",
-                  seen->mode == MODE_CONSENSUS && view.mode == MODE_CLASSIC &&
-                      seen->has_lost_group && is_member_in_force(sim, node));
-    if (seen->mode != MODE_CLASSIC && view.mode == MODE_CLASSIC && !seen->has_lost_group) {
+    if (seen->mode != MODE_CLASSIC && view.mode == MODE_CLASSIC) {
         seen->left_number = seen->group_number;
         check_stays(sim, node);
     }
