@@ -310,10 +310,34 @@ static void record_loss_as_primary(struct cluster *cluster, const struct recover
     note_stakes(&cluster->group->recovery, shard, shard->copies);
 }
 
+static const struct position_report *report_of(const struct cluster *cluster,
+                                               const struct copy *copy)
+{
+    return copy->is_primary ? NULL : position_report_find(cluster, peers_find(cluster, &copy->id));
+}
+
+/* The recovery judges only data. A replica that is asked to take over skips the ranks of an
+ * election, so the priorities among equal copies count here. */
+static const struct copy *find_preferred(const struct cluster *cluster,
+                                         const struct recovery_case *shard, const struct copy *best)
+{
+    for (const struct copy *copy = shard->copies; copy < shard->copies + shard->count; copy++) {
+        if (!copy->may_stand || copy->is_eligible != best->is_eligible) continue;
+        const struct position_report *its = report_of(cluster, copy);
+        const struct position_report *so_far = report_of(cluster, best);
+        if (its != NULL && so_far != NULL && its->priority < so_far->priority &&
+            position_compare(&copy->position, &best->position) == 0)
+            best = copy;
+    }
+    return best;
+}
+
 static void act_as_primary(struct cluster *cluster, const struct recovery_case *shard,
                            const struct recovery_verdict *verdict)
 {
-    struct peer *peer = verdict->node != NULL ? peers_find(cluster, &verdict->node->id) : NULL;
+    const struct copy *chosen = verdict->node;
+    if (verdict->reason == RECOVERY_PROMOTES) chosen = find_preferred(cluster, shard, chosen);
+    struct peer *peer = chosen != NULL ? peers_find(cluster, &chosen->id) : NULL;
     bool is_valkey = peer != NULL && peer != cluster->me && !peer->is_eir && !peer_is_failed(peer);
     bool promotes = verdict->reason == RECOVERY_PROMOTES, was_mute = cluster->shown.is_mute;
     /* A Valkey replica takes over only from a failed primary. To let it take over, this primary
@@ -326,7 +350,7 @@ static void act_as_primary(struct cluster *cluster, const struct recovery_case *
     if (cluster->shown.is_mute && !was_mute) cluster_emit(cluster, EVENT_RESTART_AWAITS_VALKEY);
     if (!promotes) return;
     ensure(peer != NULL);
-    record_loss_as_primary(cluster, shard, verdict->node);
+    record_loss_as_primary(cluster, shard, chosen);
     if (peer == cluster->me)
         lineage_end_check(cluster, why_primary_serves(shard, verdict));
     else if (is_valkey)

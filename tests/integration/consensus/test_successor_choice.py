@@ -1,5 +1,6 @@
 """Of equally current replicas, one that can hold and search the shard takes over."""
 import eirtest
+import outages
 import voters
 from eirtest import wait_until
 from test_recovery import health, shard_of
@@ -34,6 +35,14 @@ class SmallReplica(voters.VotersCase):
         primary.kill()
         voters.wait_follows(small, large)
         self.assertEqual(large.call("GET", voters.KEYS[0]), b"before")
+
+    def test_a_primary_that_is_back_at_once_asks_the_other_replica(self):
+        for index in 0, 1:
+            primary, small, large = self.shrink(index)
+            with outages.stopped(small), outages.stopped(large):
+                primary.kill()
+                primary.start()
+            voters.wait_follows(small, large)
 
     def test_a_primary_that_stops_hands_over_to_the_other_replica(self):
         for index in 0, 1:

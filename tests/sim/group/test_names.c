@@ -246,6 +246,27 @@ START_TEST(a_dead_member_is_removed_and_sets_its_data_aside_when_it_joins_again)
 }
 END_TEST
 
+/* Its process and its links outlast the removal. */
+START_TEST(a_member_that_is_removed_while_it_is_cut_off_joins_again)
+{
+    struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 1 + _i / 2 % 2,
+                                                               .replicas = 2,
+                                                               .seed = (uint64_t)_i,
+                                                               .silence_timeout_ms = 1000,
+                                                               .by_formation = true });
+    shorten_removal(sim);
+    unsigned who = _i % 2 ? sim_owner_of(sim, 0) : replica_of(sim, 0), other = who == 0;
+    unsigned count = sim_node_count(sim);
+    sim_isolate(sim, who);
+    expect_within(sim, metadata_of(sim, other)->member_count < count, REMOVAL_MS + 10000);
+    sim_run(sim, 5000);
+    sim_heal(sim);
+    expect_within(sim, metadata_of(sim, other)->member_count == count, 20000);
+    expect_within(sim, view_of(sim, who).is_member && replicates(sim, who, 0), 20000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
 static bool knows_it_was_given_up(struct sim *sim, unsigned who)
 {
     const struct cluster *core = sim_core(sim, who);
@@ -487,6 +508,7 @@ int main(void)
     tcase_add_loop_test(
         tcase, a_succeeded_primary_takes_its_name_back_from_a_successor_that_was_stopped, 1, 4);
     tcase_add_loop_test(tcase, a_member_gets_its_name_at_a_restart, 1, 2);
+    tcase_add_loop_test(tcase, a_member_that_is_removed_while_it_is_cut_off_joins_again, 0, 8);
     tcase_add_loop_test(tcase, a_dead_member_is_removed_and_sets_its_data_aside_when_it_joins_again,
                         1, 3);
     tcase_add_loop_test(tcase, a_node_that_was_given_up_learns_that_before_it_syncs, 0, 4);
