@@ -50,7 +50,6 @@ struct backlog {
     bool is_idle;
     struct number_list gaps; /* from, to, from, to ... */
     size_t gaps_taken;
-    struct backlog_gap control; /* the latest run of commands that change no data */
     struct backlog_gap left_out; /* the latest run of bytes of backlog_leave_out, on replicas too */
 };
 
@@ -151,7 +150,7 @@ static void backlog_drop_all(struct backlog *backlog)
     ensure(backlog->held == 0);
     ensure(backlog->memory == 0);
     backlog->generation++;
-    backlog->control = backlog->left_out = (struct backlog_gap){ 0 };
+    backlog->left_out = (struct backlog_gap){ 0 };
 }
 
 static void lineage_forget_former(struct lineage *lineage)
@@ -446,14 +445,6 @@ void backlog_append_control(struct backlog *backlog, size_t argc, const struct b
     int64_t before = backlog->lineage.offset;
     backlog_append_command(backlog, BACKLOG_DB_ANY, argc, argv);
     backlog_leave_out(backlog, (size_t)(backlog->lineage.offset - before));
-    if (backlog->control.to != before) backlog->control.from = before;
-    backlog->control.to = backlog->lineage.offset;
-}
-
-uint64_t backlog_control_size(const struct backlog *backlog)
-{
-    if (backlog->control.to != backlog->lineage.offset) return 0;
-    return (uint64_t)(backlog->control.to - backlog->control.from);
 }
 
 int64_t backlog_written_offset(const struct backlog *backlog)

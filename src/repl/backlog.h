@@ -104,8 +104,6 @@ struct shared_buffer;
 void backlog_append_shared(struct backlog *backlog, int db, struct shared_buffer *record);
 /* A primary appends a command that changes no data, such as PING. The AOF leaves it out. */
 void backlog_append_control(struct backlog *backlog, size_t argc, const struct bytes *argv);
-/* Returns how many of the stream's last bytes come from backlog_append_control. */
-uint64_t backlog_control_size(const struct backlog *backlog);
 /* Returns the offset after which the stream is known to have changed no data. */
 int64_t backlog_written_offset(const struct backlog *backlog);
 /* The next command will be preceded by SELECT whatever the database. */

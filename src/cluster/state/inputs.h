@@ -103,8 +103,8 @@ typedef uint64_t link_number;
  * step that may need them. */
 struct cluster_facts {
     uint64_t offset; /* a primary's replication offset, or the offset a replica has processed */
-    /* The number of bytes in the replication stream just before `offset` that changed no data, such
-     * as PINGs. */
+    /* The number of bytes in the replication stream just before `offset` that hold no write of a
+     * client: PINGs, and the deletions of expired keys. */
     uint64_t control_size;
     /* The config epoch under which the data were last written. Replicas are ranked by it and
      * `offset`. */

@@ -12,6 +12,7 @@
 #include "node/repl/failover.h"
 #include "node/repl/feed.h"
 #include "node/repl/follow.h"
+#include "node/repl/last_write.h"
 #include "node/repl/pinned.h"
 #include "node/repl/full_sync.h"
 #include "node/snapshot/snapshots.h"
@@ -155,7 +156,7 @@ static void repl_add_facts(const struct node *node, struct cluster_facts *facts,
     replica_look(node->replica, &view);
     const struct lineage *lineage = backlog_lineage(node->backlog);
     facts->offset = (uint64_t)lineage->offset;
-    facts->control_size = backlog_control_size(node->backlog);
+    facts->control_size = (uint64_t)(lineage->offset - last_write_offset(node));
     facts->epoch = lineage->epoch;
     bool is_at_fork = lineage->former_end == lineage->offset + 1;
     memcpy(facts->history_id, is_at_fork ? lineage->former_id : lineage->id, REPL_ID_SIZE);

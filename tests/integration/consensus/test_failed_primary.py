@@ -106,6 +106,8 @@ class MissedWrites(voters.VotersCase):
         cluster = self.form(3, 2, appendonly="yes", **options)
         primary, replica = shard_of(cluster)
         replica_id = replica.id
+        primary.call("DEBUG", "SET-ACTIVE-EXPIRE", 0)
+        primary.call("SET", "{%s}short" % voters.KEY, "", "PX", 1)
         primary.call("SET", voters.KEY, "everywhere")
         eirtest.wait_replicated(primary, 1)
         replica.stop()
@@ -129,6 +131,9 @@ class MissedWrites(voters.VotersCase):
 
     def test_a_replica_that_has_missed_no_write_waits_for_a_minute(self):
         primary, replica, _ = self.stop_replica(repl_ping_replica_period=1)
+        wait_offset_named(primary)
+        primary.call("DEBUG", "SET-ACTIVE-EXPIRE", 1)
+        wait_until(lambda: primary.client().info("stats")["expired_keys"] == "1")
         wait_offset_named(primary)
         primary.kill()
         replica.start()

@@ -59,8 +59,7 @@ def fall_behind(primary, *replicas):
 
 
 def wait_offset_named(primary):
-    """Waits until the primary's heartbeats report its current replication offset. The offset in a
-    heartbeat lags by two seconds."""
+    """Waits until the primary's heartbeats report its current replication offset."""
     began = int(primary.client().info()["uptime_in_seconds"])
     wait_until(lambda: int(primary.client().info()["uptime_in_seconds"]) > began + 3)
 

@@ -338,14 +338,15 @@ START_TEST(only_the_pings_after_the_last_write_count_as_control)
     backlog_start(backlog);
     backlog_append_control(backlog, 1, &ping);
     backlog_append_command(backlog, 0, 1, &BYTES("flushdb"));
-    ck_assert_uint_eq(backlog_control_size(backlog), 0);
+    ck_assert_int_eq(backlog_lineage(backlog)->offset - backlog_written_offset(backlog), 0);
     backlog_append_control(backlog, 1, &ping);
     backlog_append_control(backlog, 1, &ping);
-    ck_assert_uint_eq(backlog_control_size(backlog), 2 * ping_size);
+    ck_assert_int_eq(backlog_lineage(backlog)->offset - backlog_written_offset(backlog),
+                     (int64_t)(2 * ping_size));
 
     struct lineage same = *backlog_lineage(backlog);
     backlog_restart(backlog, same.id, same.offset, 0);
-    ck_assert_uint_eq(backlog_control_size(backlog), 0);
+    ck_assert_int_eq(backlog_lineage(backlog)->offset - backlog_written_offset(backlog), 0);
 }
 END_TEST
 
