@@ -339,6 +339,49 @@ START_TEST(a_node_suspects_nobody_whose_answer_it_was_too_busy_to_read)
 }
 END_TEST
 
+/* A voter has saved the FAIL of a primary whose address another node has taken. The primary returns
+ * elsewhere while the voter is down. The voter then hears the replica first. Spare members make it
+ * unlikely that the replica's gossip names the primary at once. */
+static bool voter_returns_with_old_fail(uint64_t seed)
+{
+    struct sim *sim = sim_create(
+        &(struct sim_options){ .primaries = 3, .replicas = 1, .spare_members = 14, .seed = seed });
+    wait_for(sim, sim_is_healthy, 10000, PRIMARY(0));
+    const sim_who voter = PRIMARY(0), moved = PRIMARY(1), replica = REPLICA(1, 0);
+    const time_ms timeout_ms = sim->options.node_timeout_ms;
+    sim_run(sim, 3000);
+    sim_crash(sim, replica);
+    sim_crash(sim, moved);
+    sim_crash(sim, REPLICA(2, 0));
+    sim_swap_addresses(sim, moved, REPLICA(2, 0));
+    sim_restart(sim, REPLICA(2, 0), RESTART_WITH_DATA);
+    sim_run(sim, 3 * timeout_ms);
+    sim_crash(sim, voter);
+    sim_crash(sim, REPLICA(0, 0));
+    sim_restart(sim, moved, RESTART_WITH_DATA);
+    sim_restart(sim, replica, RESTART_WITH_DATA);
+    sim_run(sim, 6 * timeout_ms);
+
+    sim_mark(sim);
+    for (unsigned who = 1; who < sim_node_count(sim); who++)
+        if (who != sim_index(sim, replica)) sim_cut(sim, who, voter);
+    sim_restart(sim, voter, RESTART_WITH_DATA);
+    sim_run(sim, timeout_ms / 2);
+    bool is_reached = marks_was_reached("inherited-fail-of-moved-primary");
+    ck_assert_msg(strstr(sim_trace(sim, replica), "marked FAIL") == NULL, "%s",
+                  sim_trace(sim, replica));
+    sim_restart(sim, REPLICA(0, 0), RESTART_WITH_DATA);
+    heal_and_finish(sim, sim_is_healthy);
+    return is_reached;
+}
+
+START_TEST(a_restarted_voter_does_not_tell_a_replica_of_a_failure_that_is_over)
+{
+    uint64_t seed = 1;
+    while (!voter_returns_with_old_fail(seed)) ck_assert_uint_lt(seed++, 10);
+}
+END_TEST
+
 /* This scenario uses history_run, the runner of random simulations, because only its checks
  * tolerate the consequences of CLUSTER FORGET. */
 START_TEST(a_forgotten_replica_may_sync_from_a_primary_that_came_back_empty)
@@ -385,5 +428,6 @@ int main(void)
     tcase_add_test(tcase,
                    a_replica_gets_no_votes_against_a_new_primary_that_only_it_takes_for_failed);
     tcase_add_loop_test(tcase, a_node_suspects_nobody_whose_answer_it_was_too_busy_to_read, 1, 4);
+    tcase_add_test(tcase, a_restarted_voter_does_not_tell_a_replica_of_a_failure_that_is_over);
     return run_stories(tcase, "regressions");
 }

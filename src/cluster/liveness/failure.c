@@ -188,14 +188,21 @@ static struct cluster_message *fail_message(const struct cluster *cluster, const
 }
 
 /* A replica that was away has missed the FAIL of its primary. If another node has taken that
- * address, gossip tells a Valkey replica nothing of it. */
+ * address, gossip tells a Valkey replica nothing of it.
+ *
+ * A FAIL from before this node's restart or pause may have ended long ago, and the primary may only
+ * have moved. Such a FAIL is told once the primary has had a node timeout to show itself. */
 void failure_tell_replica(struct cluster *cluster, struct peer *replica, uint16_t its_flags)
 {
     const struct peer *primary = replica->primary;
     if (primary == NULL || its_flags & NODE_PRIMARY_FAILED || IS_CLASSIC(cluster)) return;
     if (!peer_is_voter(cluster->me) || !peer_is_owner(primary)) return;
-    if (peer_is_failed(primary) && !peer_is_placed(primary))
-        send_to_peer(cluster, replica, fail_message(cluster, primary));
+    if (!peer_is_failed(primary) || peer_is_placed(primary)) return;
+    bool is_inherited = primary->failed_before || primary->failed_ms <= cluster->resumed_ms;
+    time_ms awake_ms = cluster->now_ms - MAX(primary->failed_ms, cluster->resumed_ms);
+    bool may_be_over = is_inherited && awake_ms <= cluster->options.node_timeout_ms;
+    COVERAGE_MARK("inherited-fail-of-moved-primary", may_be_over);
+    if (!may_be_over) send_to_peer(cluster, replica, fail_message(cluster, primary));
 }
 
 /* Gossip seldom names a dead node without slots, so a node that has missed its FAIL would suspect
@@ -492,9 +499,9 @@ void failure_on_fail_message(struct cluster *cluster, struct peer *sender,
     /* A sibling only repeats what it was told. Unless the primary is asked before this replica
      * repeats it too, three of them pass an old FAIL around faster than their pings end it. */
     bool is_from_sibling = subject == cluster->me->primary && sender->primary == subject;
-    COVERAGE_MARK("sibling-repeats-old-fail",
-                  is_from_sibling && cluster->facts.link_is_up &&
-                      peer_is_connected(subject) && subject->ping_sent_ms == 0);
+    COVERAGE_MARK("sibling-repeats-old-fail", is_from_sibling && cluster->facts.link_is_up &&
+                                                  peer_is_connected(subject) &&
+                                                  subject->ping_sent_ms == 0);
     if (is_from_sibling && !IS_CLASSIC(cluster) && peer_is_connected(subject))
         peer_ping_soon(cluster, subject);
     cluster_emit(cluster, EVENT_NODE_FAILURE_REPORTED, .node = event_peer(subject),
