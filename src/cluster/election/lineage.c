@@ -19,12 +19,12 @@
 #include "base/number.h"
 #include "cluster/state/rules.h"
 
-#define RECORD_MS      30000
-#define WRONG_MS       1000 /* a record that is wrong, not only old, waits no longer */
-#define BOOT_IN_DOUBT  1    /* equals no boot id, so the doubt outlasts another restart */
-#define BOOT_REPLACED  UINT64_MAX /* the same, where a replica may have been promoted */
-#define GAP_MIN_MS     1000
-#define DELAYED_MS     1000 /* messages that were held up have all arrived by then */
+#define RECORD_MS     30000
+#define WRONG_MS      1000       /* a record that is wrong, not only old, waits no longer */
+#define BOOT_IN_DOUBT 1          /* equals no boot id, so the doubt outlasts another restart */
+#define BOOT_REPLACED UINT64_MAX /* the same, where a replica may have been promoted */
+#define GAP_MIN_MS    1000
+#define DELAYED_MS    1000 /* messages that were held up have all arrived by then */
 
 static bool id_is_none(const char id[40])
 {
@@ -95,6 +95,7 @@ void lineage_end_check(struct cluster *cluster, const char *why)
 {
     struct lineage *lineage = &cluster->lineage;
     if (!cluster->shown.is_data_lost) return;
+    bool were_files_doubted = cluster->options.keeps_files && !lineage_is_complete(cluster);
     cluster->shown.is_data_lost = false;
     cluster->shown.is_mute = false;
     cluster_emit(cluster,
@@ -106,6 +107,9 @@ void lineage_end_check(struct cluster *cluster, const char *why)
     lineage->restart_ms = MAX((uint64_t)cluster->wall_ms, known_ms + 1);
     position_reports_clear(cluster);
     record(cluster);
+    /* The doubt leaves nodes.conf before the first write. Otherwise a crash would bring it back,
+     * and the shard would wait for absent replicas although these files have every write. */
+    if (were_files_doubted) cluster_save_now(cluster, SAVE_BEFORE_REPLY);
     lease_restart(cluster); /* voters saw us paused */
     cluster_changed(cluster);
 }
@@ -334,8 +338,7 @@ void lineage_on_role_changed(struct cluster *cluster)
 void lineage_on_slots_restored(struct cluster *cluster)
 {
     struct lineage *lineage = &cluster->lineage;
-    if (IS_CLASSIC(cluster) || cluster->shown.is_data_lost || !peer_has_slots(cluster->me))
-        return;
+    if (IS_CLASSIC(cluster) || cluster->shown.is_data_lost || !peer_has_slots(cluster->me)) return;
     ensure(cluster->shown.is_data_checked); /* nothing was to be checked: it owned no slots */
     lineage->loaded_offset = 0;
     begin_loss(cluster, false);

@@ -275,6 +275,31 @@ static unsigned await_promotion(struct sim *sim)
     ck_abort_msg("no replica takes over");
 }
 
+/* The restart check has settled the doubt that a power loss cast on the primary's AOF. A crash of
+ * the process just afterwards must not bring that doubt back. */
+START_TEST(a_primary_that_crashes_just_after_its_check_awaits_no_replica)
+{
+    struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 1,
+                                                               .replicas = 2,
+                                                               .seed = (uint64_t)_i,
+                                                               .files = SIM_FILES_AOF,
+                                                               .silence_timeout_ms = 1000,
+                                                               .has_outage = true });
+    ck_assert(sim_share_option(sim, 0, SHARED_ACCEPT_LOSS, "no"));
+    end_writes(sim);
+    sim_run(sim, 3000);
+    for (unsigned who = 0; who < 3; who++) sim_power_off(sim, who);
+    start_all_but(sim, PRIMARY(0));
+    sim_run(sim, HEALS_MS);
+    sim_restart(sim, PRIMARY(0), RESTART_WITH_DATA);
+    ck_assert_uint_eq(await_promotion(sim), sim_index(sim, PRIMARY(0)));
+    for (unsigned who = 0; who < 3; who++) sim_crash(sim, who);
+    start_all_but(sim, REPLICA(0, 0));
+    expect_within(sim, sim_may_write(sim, PRIMARY(0)), HEALS_MS);
+    sim_destroy(sim);
+}
+END_TEST
+
 /* The successor crashes before any replica has attached to it (0), or after three seconds of writes
  * that no replica has got (1). */
 START_TEST(a_successor_that_crashes_at_once_leaves_no_report)
@@ -620,5 +645,6 @@ int main(void)
     tcase_add_loop_test(tcase, a_replica_that_wakes_to_an_old_fail_does_not_depose_its_primary, 0,
                         4);
     tcase_add_test(tcase, a_node_that_is_stopped_while_it_loads_is_still_awaited);
+    tcase_add_loop_test(tcase, a_primary_that_crashes_just_after_its_check_awaits_no_replica, 1, 4);
     return run_stories(tcase, "group recovery");
 }
