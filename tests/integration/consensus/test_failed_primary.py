@@ -107,7 +107,7 @@ class MissedWrites(voters.VotersCase):
         primary, replica = shard_of(cluster)
         replica_id = replica.id
         primary.call("DEBUG", "SET-ACTIVE-EXPIRE", 0)
-        primary.call("SET", "{%s}short" % voters.KEY, "", "PX", 1)
+        primary.call("SET", eirtest.keys_of_slots([0], "short")[0], "", "PX", 1)
         primary.call("SET", voters.KEY, "everywhere")
         eirtest.wait_replicated(primary, 1)
         replica.stop()
