@@ -7,7 +7,7 @@
 
 #include "base/ensure.h"
 #include "base/memory.h"
-#include "search/arguments.h"
+#include "search/aggregate/columns.h"
 
 #define DEFAULT_SORTED_COUNT 10
 #define DEFAULT_HYBRID_COUNT 10
@@ -17,34 +17,6 @@
 #define OPERATION_SIZE 128
 #define ITEM_SIZE      256
 
-struct pipeline_reader {
-    struct arguments arguments;
-    struct aggregate_pipeline *pipeline;
-    const struct search_definition *definition;
-    struct search_request *request;
-    struct hybrid_clauses *hybrid; /* NULL for FT.AGGREGATE */
-    bool has_load;
-    struct expression_scope scope;
-    size_t item_count;   /* of loads, columns and slots, which SEARCH_COLUMNS_MAX limits */
-    uint32_t slot_count; /* since the last GROUPBY */
-    size_t first_step;   /* after the last GROUPBY */
-    bool has_collected, has_grouped, has_all_fields;
-    /* Of the last SORTBY or LIMIT since the last GROUPBY: its place, or -1; what has set its count;
-     * and whether a FILTER has followed it. */
-    ptrdiff_t last_sort;
-    enum { COUNTED_BY_DEFAULT, COUNTED_BY_MAX, COUNTED_BY_LIMIT } sort_count;
-    bool has_filtered;
-};
-
-/* Makes room for one more zeroed item. The capacity is the next power of two. */
-static void *grow(void *items, size_t count, size_t size)
-{
-    if ((count & (count - 1)) == 0) items = memory_realloc(items, MAX(2 * count, 1) * size);
-    ensure(items != NULL);
-    memset((char *)items + count * size, 0, size);
-    return items;
-}
-
 static bool count_operations(struct pipeline_reader *reader, size_t count)
 {
     reader->scope.operation_count += count;
@@ -53,213 +25,9 @@ static bool count_operations(struct pipeline_reader *reader, size_t count)
                           SEARCH_OPERATIONS_MAX);
 }
 
-/* Only for 0.6. */
-static bool has_older_member(const struct pipeline_reader *reader)
-{
-    return reader->pipeline->arena.space->has_older_member;
-}
-
 static struct bytes without_at(struct bytes name)
 {
     return bytes_starts_with(name, BYTES("@")) ? bytes_from(name, 1) : name;
-}
-
-/* ---- Columns and loads. A function that returns NULL has set the error ---- */
-
-static struct pipeline_column *find_column(const struct pipeline_reader *reader, struct bytes name)
-{
-    const struct aggregate_pipeline *pipeline = reader->pipeline;
-    for (size_t i = 0; i < pipeline->column_count; i++) {
-        struct pipeline_column *column = &pipeline->columns[i];
-        if (bytes_equal(column->name, name) && !column->has_all_fields) return column;
-    }
-    return NULL;
-}
-
-static uint32_t add_slot(struct pipeline_reader *reader)
-{
-    struct aggregate_pipeline *pipeline = reader->pipeline;
-    pipeline->slot_count_max = MAX(pipeline->slot_count_max, reader->slot_count + 1);
-    return reader->slot_count++;
-}
-
-/* Gives the name a new slot. A name that has one already keeps its place in the reply. */
-static struct pipeline_column *set_column(struct pipeline_reader *reader, struct bytes name,
-                                          bool has_all_fields)
-{
-    struct aggregate_pipeline *pipeline = reader->pipeline;
-    if (++reader->item_count > SEARCH_COLUMNS_MAX) {
-        arguments_fail(&reader->arguments, "The steps load and compute more than %d values",
-                       SEARCH_COLUMNS_MAX);
-        return NULL;
-    }
-    struct pipeline_column *column = has_all_fields ? NULL : find_column(reader, name);
-    if (column == NULL) {
-        pipeline->columns = grow(pipeline->columns, pipeline->column_count, sizeof(*column));
-        column = &pipeline->columns[pipeline->column_count++];
-        column->name = row_arena_keep(&pipeline->arena, name);
-        column->has_all_fields = has_all_fields;
-    }
-    column->slot = add_slot(reader);
-    for (size_t form = 0; form < FORM_COUNT; form++) column->loads[form] = -1;
-    column->traits = (struct column_traits){ 0 };
-    return column;
-}
-
-static ptrdiff_t append_load(struct aggregate_pipeline *pipeline, struct pipeline_load load)
-{
-    pipeline->loads = grow(pipeline->loads, pipeline->load_count, sizeof(load));
-    pipeline->loads[pipeline->load_count] = load;
-    return (ptrdiff_t)pipeline->load_count++;
-}
-
-/* NULL: the load is of no field of the index. */
-static const struct search_field *field_of(const struct pipeline_reader *reader,
-                                           const struct pipeline_load *load)
-{
-    bool has_field = load->kind >= LOAD_NUMBER && load->index >= 0;
-    return has_field ? &reader->definition->fields[load->index] : NULL;
-}
-
-static bool is_numeric(const struct search_field *field)
-{
-    return field != NULL && field->type == FIELD_NUMERIC;
-}
-
-static bool sorts_folded(const struct search_field *field)
-{
-    return field != NULL &&
-           (field->flags & (FIELD_SORTABLE | FIELD_UNF | FIELD_CASESENSITIVE)) == FIELD_SORTABLE;
-}
-
-static struct pipeline_column *add_load(struct pipeline_reader *reader, struct bytes name,
-                                        struct pipeline_load load)
-{
-    struct aggregate_pipeline *pipeline = reader->pipeline;
-    struct pipeline_column *column = set_column(reader, name, load.kind == LOAD_ALL_FIELDS);
-    if (column == NULL) return NULL;
-    load.slot = column->slot;
-    load.identifier = row_arena_keep(&pipeline->arena, load.identifier);
-    if (load.kind == LOAD_PATH && load.index < 0 &&
-        json_path_init(&load.path, load.identifier, JSON_SYNTAX_CURRENT) != JSON_OK)
-        load.kind = LOAD_ABSENT;
-    column->traits.is_stored = load.kind >= LOAD_NUMBER;
-    column->traits.is_folded = sorts_folded(field_of(reader, &load));
-    if (has_older_member(reader)) {
-        /* Only for 0.6: a name has one slot, which has the form for expressions. */
-        load.form = FORM_OPERAND;
-        load.is_lowered = load.kind == LOAD_INDEXED && column->traits.is_folded;
-        if (is_numeric(field_of(reader, &load))) load.kind = LOAD_NUMBER;
-        column->traits.is_folded = false;
-    }
-    column->loads[FORM_SHOWN] = append_load(pipeline, load);
-    return column;
-}
-
-/* Returns the load that has a loaded column in this form, and adds it if there is none yet. */
-static struct pipeline_load *find_form(struct pipeline_reader *reader,
-                                       struct pipeline_column *column, enum load_form form)
-{
-    struct aggregate_pipeline *pipeline = reader->pipeline;
-    struct pipeline_load load = pipeline->loads[column->loads[FORM_SHOWN]];
-    /* Steps get numbers and points as the index reads them, so one that does not fit is missing. */
-    const struct search_field *field = field_of(reader, &load);
-    enum load_kind kind = is_numeric(field)                           ? LOAD_NUMBER
-                          : field != NULL && field->type == FIELD_GEO ? LOAD_INDEXED
-                                                                      : load.kind;
-    bool differs = kind != load.kind || kind == LOAD_PATH;
-    if (!differs || has_older_member(reader)) form = FORM_SHOWN;
-    if (column->loads[form] < 0) {
-        load.kind = kind;
-        load.form = form;
-        load.slot = add_slot(reader);
-        load.borrows_path = true;
-        column->loads[form] = append_load(pipeline, load);
-    }
-    return &pipeline->loads[column->loads[form]];
-}
-
-/* Returns the score of FT.HYBRID that has this name, or -1. */
-static ptrdiff_t find_hybrid_score(const struct hybrid_clauses *hybrid, struct bytes name)
-{
-    if (hybrid == NULL || name.size == 0) return -1;
-    for (ptrdiff_t i = 0; i < HYBRID_SCORE_COUNT; i++)
-        if (bytes_equal(hybrid->score_names[i], name)) return i;
-    bool is_combined =
-        bytes_equal(name, BYTES("__score")) || bytes_equal(name, BYTES("__combined_score"));
-    return is_combined ? HYBRID_COMBINED : -1;
-}
-
-/* Finds what RETURN would give for this identifier. */
-static struct pipeline_load resolve(const struct pipeline_reader *reader, struct bytes identifier)
-{
-    const struct search_definition *definition = reader->definition;
-    const struct search_request *request = reader->request;
-    ptrdiff_t score = find_hybrid_score(reader->hybrid, identifier);
-    if (score >= 0) return (struct pipeline_load){ .kind = LOAD_FUSED, .index = score };
-    for (size_t i = 0; i < request->distance_count; i++)
-        if (bytes_equal(request->distances[i]->distance_name, identifier))
-            return (struct pipeline_load){ .kind = LOAD_DISTANCE, .index = (ptrdiff_t)i };
-    struct pipeline_load load = { .kind = definition->is_json ? LOAD_PATH : LOAD_HASH_FIELD,
-                                  .index = search_definition_find_field(definition, identifier),
-                                  .identifier = identifier };
-    if (load.index >= 0) {
-        load.identifier = definition->fields[load.index].identifier;
-    } else if (bytes_equal(identifier, BYTES("__key"))) {
-        load.kind = LOAD_KEY;
-    } else if (bytes_equal(identifier, BYTES("__score")) && request->has_scores) {
-        load.kind = LOAD_SCORE;
-    } else if (definition->is_json && json_path_is_legacy(identifier)) {
-        load.kind = LOAD_ABSENT;
-    }
-    return load;
-}
-
-/* A step may use a field that no LOAD has named. False: there is none of this name. */
-static bool resolve_unloaded(const struct pipeline_reader *reader, struct bytes name,
-                             struct pipeline_load *load)
-{
-    *load = resolve(reader, name);
-    if (reader->has_grouped) return false;
-    if (load->kind < LOAD_INDEXED) return load->kind != LOAD_ABSENT;
-    if (reader->has_all_fields && load->kind == LOAD_HASH_FIELD) return true;
-    const struct search_field *field = field_of(reader, load);
-    if (field == NULL) return false;
-    if (field->type != FIELD_VECTOR) load->kind = is_numeric(field) ? LOAD_NUMBER : LOAD_INDEXED;
-    return true;
-}
-
-/* Finds the column that a step names, and the slot that has it in this form. */
-static const struct pipeline_column *use_column(struct pipeline_reader *reader, struct bytes name,
-                                                enum load_form form, uint32_t *slot)
-{
-    struct pipeline_column *column = find_column(reader, name);
-    struct pipeline_load unloaded;
-    if (column == NULL && !resolve_unloaded(reader, name, &unloaded)) {
-        arguments_fail(&reader->arguments, "Property `%s` not loaded nor in %s",
-                       search_shown(name).text, reader->has_grouped ? "pipeline" : "schema");
-        return NULL;
-    }
-    if (column == NULL && (column = add_load(reader, name, unloaded)) == NULL) return NULL;
-    *slot = column->slot;
-    if (column->loads[FORM_SHOWN] < 0) return column;
-    struct pipeline_load *load = find_form(reader, column, form);
-    load->time = MAX(load->time, reader->has_collected ? LOAD_LATE : LOAD_EARLY);
-    *slot = load->slot;
-    return column;
-}
-
-static bool find_slot(void *context, struct bytes name, uint32_t *slot)
-{
-    return use_column(context, name, FORM_OPERAND, slot) != NULL;
-}
-
-static bool find_key(struct pipeline_reader *reader, struct bytes name, enum load_form form,
-                     struct row_key *key)
-{
-    const struct pipeline_column *column = use_column(reader, name, form, &key->slot);
-    if (column != NULL) key->is_folded = column->traits.is_folded;
-    return column != NULL;
 }
 
 static bool read_load(struct pipeline_reader *reader)
@@ -278,8 +46,8 @@ static bool read_load(struct pipeline_reader *reader)
         struct pipeline_load all = { .kind = LOAD_ALL_FIELDS, .index = -1 };
         if (reader->has_all_fields) return true;
         reader->has_all_fields = true;
-        if (reader->definition->is_json) all = resolve(reader, BYTES("$"));
-        return add_load(reader, BYTES("$"), all) != NULL;
+        if (reader->definition->is_json) all = columns_resolve(reader, BYTES("$"));
+        return columns_load(reader, BYTES("$"), all) != NULL;
     }
     for (size_t i = 0; i < count; i++) {
         struct bytes identifier = without_at(list[i]), name = identifier;
@@ -289,7 +57,7 @@ static bool read_load(struct pipeline_reader *reader)
                 return arguments_fail(arguments, "Bad arguments for LOAD: AS needs a name");
             name = list[i];
         }
-        if (add_load(reader, name, resolve(reader, identifier)) == NULL) return false;
+        if (columns_load(reader, name, columns_resolve(reader, identifier)) == NULL) return false;
     }
     return true;
 }
@@ -299,7 +67,8 @@ static bool read_load(struct pipeline_reader *reader)
 static struct pipeline_step *add_step(struct pipeline_reader *reader, enum pipeline_step_kind kind)
 {
     struct aggregate_pipeline *pipeline = reader->pipeline;
-    pipeline->steps = grow(pipeline->steps, pipeline->step_count, sizeof(*pipeline->steps));
+    pipeline->steps =
+        pipeline_grow(pipeline->steps, pipeline->step_count, sizeof(*pipeline->steps));
     struct pipeline_step *step = &pipeline->steps[pipeline->step_count++];
     step->kind = kind;
     step->end = ANY_COUNT;
@@ -334,7 +103,7 @@ static bool read_apply(struct pipeline_reader *reader)
     struct bytes name;
     struct pipeline_step *step = read_expression(reader, "APPLY", PIPE_APPLY, &name);
     if (step == NULL || !read_alias(&reader->arguments, &name)) return false;
-    const struct pipeline_column *column = set_column(reader, name, false);
+    const struct pipeline_column *column = columns_set(reader, name, false);
     if (column != NULL) step->slot = column->slot;
     return column != NULL;
 }
@@ -364,7 +133,7 @@ static bool read_keys(struct pipeline_reader *reader, struct pipeline_step *step
                                   keyword, search_shown(name).text);
         struct row_key *key = &step->keys[step->key_count++];
         enum load_form form = step->kind == PIPE_GROUP ? FORM_ELEMENTS : FORM_OPERAND;
-        if (!find_key(reader, without_at(name), form, key)) return false;
+        if (!columns_find_key(reader, without_at(name), form, key)) return false;
         if (step->kind == PIPE_GROUP || i + 1 == count) continue;
         key->is_descending = bytes_is_word((*list)[i + 1], "DESC");
         i += key->is_descending || bytes_is_word((*list)[i + 1], "ASC");
@@ -402,7 +171,7 @@ static bool read_sort(struct pipeline_reader *reader)
         reader->sort_count = max > 0 ? COUNTED_BY_MAX : COUNTED_BY_DEFAULT;
         if (max > 0) step->end = max;
     }
-    if (has_older_member(reader)) {
+    if (pipeline_has_older_member(reader)) {
         /* Only for 0.6: MAX narrows a LIMIT, and the default holds before any step. */
         if (reader->sort_count == COUNTED_BY_DEFAULT) step->end = DEFAULT_SORTED_COUNT;
         if (max > 0) step->end = MIN(step->end, max);
@@ -441,14 +210,14 @@ struct group_columns {
 static void note_group_column(struct group_columns *columns, struct bytes name,
                               struct column_traits traits)
 {
-    columns->items = grow(columns->items, columns->count, sizeof(*columns->items));
+    columns->items = pipeline_grow(columns->items, columns->count, sizeof(*columns->items));
     columns->items[columns->count++] = (struct pipeline_column){ .name = name, .traits = traits };
 }
 
 static bool read_reducer(struct pipeline_reader *reader, struct pipeline_step *step,
                          struct group_columns *columns)
 {
-    step->reducers = grow(step->reducers, step->reducer_count, sizeof(*step->reducers));
+    step->reducers = pipeline_grow(step->reducers, step->reducer_count, sizeof(*step->reducers));
     struct reducer *reducer = &step->reducers[step->reducer_count++];
     struct reducer_names names;
     if (!count_operations(reader, 1) ||
@@ -457,11 +226,12 @@ static bool read_reducer(struct pipeline_reader *reader, struct pipeline_step *s
     struct column_traits traits = { 0 };
     if (reducer->kind != REDUCE_COUNT) {
         enum load_form form = reducer->kind == REDUCE_FIRST_VALUE ? FORM_OPERAND : FORM_ELEMENTS;
-        const struct pipeline_column *input = use_column(reader, names.value, form, &reducer->slot);
+        const struct pipeline_column *input =
+            columns_use(reader, names.value, form, &reducer->slot);
         if (input == NULL) return false;
         if (reducer_selects(reducer)) traits = input->traits;
     }
-    if (reducer->has_order && !find_key(reader, names.order, FORM_OPERAND, &reducer->order))
+    if (reducer->has_order && !columns_find_key(reader, names.order, FORM_OPERAND, &reducer->order))
         return false;
     if (!read_alias(&reader->arguments, &names.result)) return false;
     note_group_column(columns, names.result, traits);
@@ -470,10 +240,10 @@ static bool read_reducer(struct pipeline_reader *reader, struct pipeline_step *s
 
 static bool add_group_column(struct pipeline_reader *reader, const struct pipeline_column *noted)
 {
-    if (find_column(reader, noted->name) != NULL)
+    if (columns_find(reader, noted->name) != NULL)
         return arguments_fail(&reader->arguments, "Property `%s` specified more than once",
                               search_shown(noted->name).text);
-    struct pipeline_column *column = set_column(reader, noted->name, false);
+    struct pipeline_column *column = columns_set(reader, noted->name, false);
     if (column != NULL) column->traits = noted->traits;
     return column != NULL;
 }
@@ -486,7 +256,7 @@ static bool read_group(struct pipeline_reader *reader)
     struct group_columns columns = { 0 };
     for (size_t i = 0; i < step->key_count; i++) {
         struct bytes name = without_at(names[i]);
-        note_group_column(&columns, name, find_column(reader, name)->traits);
+        note_group_column(&columns, name, columns_find(reader, name)->traits);
     }
     bool is_read = true;
     while (is_read && arguments_accept(&reader->arguments, "REDUCE"))
@@ -639,8 +409,8 @@ static bool add_fixed_sort(struct pipeline_reader *reader, struct row_key first,
 
 static bool show(struct pipeline_reader *reader, struct bytes name)
 {
-    return name.size == 0 || find_column(reader, name) != NULL ||
-           add_load(reader, name, resolve(reader, name)) != NULL;
+    return name.size == 0 || columns_find(reader, name) != NULL ||
+           columns_load(reader, name, columns_resolve(reader, name)) != NULL;
 }
 
 /* The first step collects the rows of both searches in the order that fusion.h needs, since a
@@ -656,7 +426,7 @@ static bool begin_hybrid_rows(struct pipeline_reader *reader)
                                    .index = HYBRID_COMBINED },
     };
     for (size_t i = 0; i < COUNT_OF(loads); i++)
-        if (add_load(reader, BYTES("__key"), loads[i]) == NULL) return false;
+        if (columns_load(reader, BYTES("__key"), loads[i]) == NULL) return false;
     reader->pipeline->column_count = 0;
     for (size_t i = 0; i < HYBRID_SCORE_COUNT; i++)
         if (!show(reader, reader->hybrid->score_names[i])) return false;
@@ -695,10 +465,10 @@ static bool begin_rows(struct pipeline_reader *reader)
     struct search_request *request = reader->request;
     for (size_t i = 0; i < request->distance_count; i++) {
         struct bytes name = request->distances[i]->distance_name;
-        if (add_load(reader, name, resolve(reader, name)) == NULL) return false;
+        if (columns_load(reader, name, columns_resolve(reader, name)) == NULL) return false;
     }
     struct pipeline_load score = { .kind = LOAD_SCORE, .index = -1 };
-    if (request->has_scores && add_load(reader, BYTES("__score"), score) == NULL) return false;
+    if (request->has_scores && columns_load(reader, BYTES("__score"), score) == NULL) return false;
     request->limit = request->has_knn ? request->k : 0;
     if (!request->has_knn) return true;
 
@@ -790,7 +560,7 @@ static struct search_request *init(struct aggregate_pipeline *pipeline, struct w
         .pipeline = pipeline,
         .definition = definition,
         .hybrid = hybrid,
-        .scope = { .find_slot = find_slot, .context = &reader, .error = &error },
+        .scope = { .find_slot = columns_find_slot, .context = &reader, .error = &error },
         .last_sort = -1,
     };
     size_t size = 0;
