@@ -30,34 +30,34 @@ enum sim_files {
 
 struct sim_options {
     unsigned primaries;
-    unsigned replicas;      /* of each primary */
-    unsigned spares;        /* further nodes that know nobody: fresh, or foreign */
+    unsigned replicas; /* of each primary */
+    unsigned spares;   /* further nodes that know nobody: fresh, or foreign */
     unsigned spare_members; /* members without slots or a primary; they follow the replicas */
-    unsigned witnesses;     /* members that only vote; they are the last */
-    bool has_consensus;     /* by formation it is on by default; else all nodes say `yes` */
-    bool never_consensus;   /* histories: whatever the seed would draw */
-    bool loses_voters;      /* histories: most voters are lost, beside what the seed would draw */
-    bool reshapes;          /* histories: with consensus, and orders that change the shape */
-    bool has_outage;        /* histories: an outage (outage/outage.h) instead of the other faults */
-    bool is_late;           /* histories: timers are late, and timeouts shrink (late.c) */
+    unsigned witnesses; /* members that only vote; they are the last */
+    bool has_consensus; /* by formation it is on by default; else all nodes say `yes` */
+    bool never_consensus; /* histories: whatever the seed would draw */
+    bool loses_voters;    /* histories: most voters are lost, beside what the seed would draw */
+    bool reshapes;        /* histories: with consensus, and orders that change the shape */
+    bool has_outage;      /* histories: an outage (outage/outage.h) instead of the other faults */
+    bool is_late;         /* histories: timers are late, and timeouts shrink (late.c) */
     enum sim_files files;
     enum loss_policy accept_loss; /* in consensus mode, sim_share_option must set it too */
-    bool has_priorities;          /* cluster-replica-priority; histories have them for some seeds */
-    bool rebalances;              /* cluster-rebalance yes */
-    bool has_names;     /* every node has a cluster-member-name, and all members are seeds */
-    bool serves_partly; /* cluster-require-full-coverage no */
-    bool counts_bytes;  /* of the bus */
+    bool has_priorities;  /* cluster-replica-priority; histories have them for some seeds */
+    bool rebalances;      /* cluster-rebalance yes */
+    bool has_names;       /* every node has a cluster-member-name, and all members are seeds */
+    bool serves_partly;   /* cluster-require-full-coverage no */
+    bool counts_bytes;    /* of the bus */
     /* cluster-sync-copies, which a history sets soon, and a story by sim_set_copies. 0: never. */
     unsigned sync_copies;
-    bool draws_copies;       /* histories: above 0, whatever the seed would draw */
-    uint64_t always_sync;    /* a bit for each node that has appendfsync always */
-    unsigned zones;          /* node i is in zone i % zones; 0: none */
+    bool draws_copies;    /* histories: above 0, whatever the seed would draw */
+    uint64_t always_sync; /* a bit for each node that has appendfsync always */
+    unsigned zones;       /* node i is in zone i % zones; 0: none */
     unsigned nodes_per_host; /* with one IP address; the first host has one less */
     uint64_t seed;
-    time_ms node_timeout_ms;    /* 0: 2000 */
+    time_ms node_timeout_ms; /* 0: 2000 */
     time_ms silence_timeout_ms; /* 0: none; histories draw one for most seeds */
     time_ms removal_timeout_ms; /* of dead members; 0: ten minutes */
-    bool by_formation;          /* all nodes start fresh, with seeds, instead of with nodes.conf */
+    bool by_formation;       /* all nodes start fresh, with seeds, instead of with nodes.conf */
     unsigned spare_shards;   /* not by formation: the spares get this shape, and the first nodes */
     unsigned spare_replicas; /* as seeds */
     unsigned only_fault;     /* histories: 1 + the only kind of fault; 0: all kinds */
@@ -102,7 +102,7 @@ void sim_restart(struct sim *sim, sim_who who, enum sim_restart how);
 void sim_restart_loading(struct sim *sim, sim_who who); /* this process never finishes its load */
 void sim_freeze(struct sim *sim, sim_who who, time_ms duration_ms);
 void sim_keep_busy(struct sim *sim, sim_who who, time_ms duration_ms); /* a long command */
-void sim_cut(struct sim *sim, sim_who from, sim_who to);               /* this direction only */
+void sim_cut(struct sim *sim, sim_who from, sim_who to); /* this direction only */
 /* Cuts those whose bit is set in `side` from all others, both ways. Nodes 0-63. */
 void sim_partition(struct sim *sim, uint64_t side);
 void sim_isolate(struct sim *sim, sim_who who);
@@ -113,7 +113,7 @@ void sim_set_disk(struct sim *sim, sim_who who, bool fails, time_ms stall_ms);
 /* New addresses at the next restart; both nodes must be down. */
 void sim_swap_addresses(struct sim *sim, sim_who a, sim_who b);
 void sim_readdress(struct sim *sim, sim_who who);
-void sim_stop(struct sim *sim, sim_who who);                        /* SIGTERM */
+void sim_stop(struct sim *sim, sim_who who); /* SIGTERM */
 void sim_lose_store(struct sim *sim, sim_who who, bool is_damaged); /* while it is down */
 void sim_restart_as(struct sim *sim, sim_who who, bool is_valkey);  /* with its data */
 
@@ -166,8 +166,8 @@ bool sim_has_consensus(struct sim *sim); /* at rest, healthy, and in consensus m
 bool sim_is_classic(struct sim *sim);    /* the same in classic mode */
 /* Healthy, with the wanted shards and synced replicas, spread and drained. */
 bool sim_is_in_shape(struct sim *sim);
-bool sim_is_even(struct sim *sim);          /* its slots; with cluster-rebalance its memory */
-unsigned sim_leader(struct sim *sim);       /* as it sees itself; UINT32_MAX when there is none */
+bool sim_is_even(struct sim *sim); /* its slots; with cluster-rebalance its memory */
+unsigned sim_leader(struct sim *sim);    /* as it sees itself; UINT32_MAX when there is none */
 unsigned sim_copies(const struct sim *sim); /* cluster-sync-copies, as last committed */
 /* In each shard that has enough nodes, all are in the in-sync set, and barriers complete. */
 bool sim_serves_synchronously(struct sim *sim);

@@ -19,12 +19,12 @@
 #include "base/number.h"
 #include "cluster/state/rules.h"
 
-#define RECORD_MS     30000
-#define WRONG_MS      1000       /* a record that is wrong, not only old, waits no longer */
-#define BOOT_IN_DOUBT 1          /* equals no boot id, so the doubt outlasts another restart */
-#define BOOT_REPLACED UINT64_MAX /* the same, where a replica may have been promoted */
-#define GAP_MIN_MS    1000
-#define DELAYED_MS    1000 /* messages that were held up have all arrived by then */
+#define RECORD_MS      30000
+#define WRONG_MS       1000 /* a record that is wrong, not only old, waits no longer */
+#define BOOT_IN_DOUBT  1    /* equals no boot id, so the doubt outlasts another restart */
+#define BOOT_REPLACED  UINT64_MAX /* the same, where a replica may have been promoted */
+#define GAP_MIN_MS     1000
+#define DELAYED_MS     1000 /* messages that were held up have all arrived by then */
 
 static bool id_is_none(const char id[40])
 {
@@ -338,7 +338,8 @@ void lineage_on_role_changed(struct cluster *cluster)
 void lineage_on_slots_restored(struct cluster *cluster)
 {
     struct lineage *lineage = &cluster->lineage;
-    if (IS_CLASSIC(cluster) || cluster->shown.is_data_lost || !peer_has_slots(cluster->me)) return;
+    if (IS_CLASSIC(cluster) || cluster->shown.is_data_lost || !peer_has_slots(cluster->me))
+        return;
     ensure(cluster->shown.is_data_checked); /* nothing was to be checked: it owned no slots */
     lineage->loaded_offset = 0;
     begin_loss(cluster, false);

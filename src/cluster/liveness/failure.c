@@ -499,9 +499,9 @@ void failure_on_fail_message(struct cluster *cluster, struct peer *sender,
     /* A sibling only repeats what it was told. Unless the primary is asked before this replica
      * repeats it too, three of them pass an old FAIL around faster than their pings end it. */
     bool is_from_sibling = subject == cluster->me->primary && sender->primary == subject;
-    COVERAGE_MARK("sibling-repeats-old-fail", is_from_sibling && cluster->facts.link_is_up &&
-                                                  peer_is_connected(subject) &&
-                                                  subject->ping_sent_ms == 0);
+    COVERAGE_MARK("sibling-repeats-old-fail",
+                  is_from_sibling && cluster->facts.link_is_up &&
+                      peer_is_connected(subject) && subject->ping_sent_ms == 0);
     if (is_from_sibling && !IS_CLASSIC(cluster) && peer_is_connected(subject))
         peer_ping_soon(cluster, subject);
     cluster_emit(cluster, EVENT_NODE_FAILURE_REPORTED, .node = event_peer(subject),
