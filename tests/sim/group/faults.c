@@ -1,6 +1,7 @@
 /* Faults and operator commands that the simulator picks only in runs with consensus mode. */
 #include "sim/group/faults.h"
 
+#include "cluster/codec/eir_messages.h"
 #include "sim/world.h"
 
 #include <stdio.h>
@@ -132,6 +133,21 @@ static bool has_unsaved_promotion(const struct sim *sim, const struct sim_node *
            memmem(node->disk.data, node->disk.size, role, sizeof(role) - 1) != NULL;
 }
 
+/* Whether a node has locked a set, and does not know yet that it is formed. That node may be down,
+ * and the others healthy. Valkey would erase a lock that it still needs, and "a member which
+ * vanishes after locking blocks the others until CLUSTER RESET" (docs/internals/formation.md). */
+static bool is_lock_awaited(const struct sim *sim)
+{
+    static const char locked[] = "eir-lock 2:";
+    static_assert(FORMATION_LOCKED == 2);
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        const struct buffer *disk = &sim->nodes[i].disk;
+        if (disk->size > 0 && memmem(disk->data, disk->size, locked, sizeof(locked) - 1) != NULL)
+            return true;
+    }
+    return false;
+}
+
 void fault_downgrade(struct sim *sim, const struct fault *fault)
 {
     if (sim->nodes[fault->a].options.is_witness) return;
@@ -140,6 +156,9 @@ void fault_downgrade(struct sim *sim, const struct fault *fault)
      * Valkey takes no part in automatic formation. */
     bool is_down = sim->nodes[fault->a].core == NULL;
     if (sim->options.by_formation && (is_down || !sim_is_healthy(sim))) return;
+    bool is_too_early = is_lock_awaited(sim);
+    COVERAGE_MARK("downgrade-while-lock-is-awaited", is_too_early);
+    if (is_too_early) return;
     if (fault->mask % 4 != 0) nobody_says(sim, CONSENSUS_YES);
     sim_restart_as(sim, fault->a, true);
 }

@@ -4,6 +4,7 @@
 #include "sim/group/story_test.h"
 
 #include "cluster/state/rules.h"
+#include "sim/group/faults.h"
 
 /* A primary that restarts empty stops sending and answering PINGs, so that its Valkey replica takes
  * over. If that replica is upgraded to Eir, the primary must answer again, or the replica would
@@ -200,6 +201,40 @@ START_TEST(a_primary_that_is_more_than_one_release_apart_is_replaced)
 }
 END_TEST
 
+static bool is_in_phase(struct sim *sim, sim_who who, enum formation_phase phase)
+{
+    const struct cluster *core = sim_core(sim, who);
+    return core != NULL && core->formation.agreement.phase == phase;
+}
+
+/* One node has formed the cluster, and the other crashes before it hears of that. The first then
+ * looks like a healthy cluster, but the random histories must not downgrade it yet. */
+static bool downgrade_before_all_have_formed(uint64_t seed)
+{
+    struct sim *sim = sim_create(&(struct sim_options){
+        .primaries = 1, .replicas = 1, .by_formation = true, .has_consensus = true, .seed = seed });
+    run_until(sim, is_in_phase(sim, 0, FORMATION_FORMED) || is_in_phase(sim, 1, FORMATION_FORMED),
+              10000);
+    uint32_t first = is_in_phase(sim, 0, FORMATION_FORMED) ? 0 : 1;
+    sim_cut(sim, first, 1 - first);
+    sim_run(sim, 100);
+    sim_crash(sim, 1 - first);
+    sim_run(sim, 1000);
+    struct fault fault = { .a = first };
+    fault_downgrade(sim, &fault);
+    fault_upgrade(sim, &fault);
+    bool is_reached = marks_was_reached("downgrade-while-lock-is-awaited");
+    heal_and_finish(sim, sim_is_healthy);
+    return is_reached;
+}
+
+START_TEST(no_node_is_downgraded_while_a_crashed_one_still_needs_its_lock)
+{
+    uint64_t seed = 1;
+    while (!downgrade_before_all_have_formed(seed)) ck_assert_uint_lt(seed++, 20);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tcase = tcase_create("group downgrade");
@@ -217,5 +252,6 @@ int main(void)
         tcase, a_recovery_does_not_prefer_a_primary_that_has_written_more_since_a_downgrade, 1, 4);
     tcase_add_loop_test(tcase, a_primary_that_is_more_than_one_release_apart_is_replaced, 1, 9);
     tcase_add_test(tcase, two_primaries_run_as_valkey_for_a_moment_and_then_reach_only_each_other);
+    tcase_add_test(tcase, no_node_is_downgraded_while_a_crashed_one_still_needs_its_lock);
     return run_stories(tcase, "group downgrade");
 }
