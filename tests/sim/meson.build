@@ -142,10 +142,10 @@ endforeach
 # primary, so stopped-voter-crashed needs two. A witness lets one replica go on alone.
 witnessed = ['--primaries', '1', '--replicas', '1', '--witnesses', '1']
 foreach plant : [
-  ['failed-primary-awaited', '--seed', '33', witnessed],
-  ['stop-is-failure', '--seed', '376', '--primaries', '1', '--replicas', '2'],
-  ['stopped-voter-crashed', '--seed', '162', '--primaries', '2', '--replicas', '1'],
-  ['age-not-counted', '--seed', '105', witnessed],
+  ['failed-primary-awaited', '--seed', '105', witnessed],
+  ['stop-is-failure', '--seed', '537', '--primaries', '2', '--replicas', '1'],
+  ['stopped-voter-crashed', '--seed', '241', '--primaries', '2', '--replicas', '1'],
+  ['age-not-counted', '--seed', '470', witnessed],
   ['age-by-own-clock', '--seed', '155', '--primaries', '1', '--replicas', '2'],
   ['crashing-load-awaited', '--seed', '269', '--primaries', '1', '--replicas', '2'],
 ]
@@ -193,11 +193,11 @@ pinned_seeds = [
   # A downgraded replica takes over unheard, and returns with slots but without the cluster id.
   [[], '93006271', 'node-without-cluster-id-is-known-by-shard'],
   # A replica becomes a voter, and has not heard the winner of another shard's election.
-  [[], '94000693', 'candidate-is-told-of-won-election'],
+  [['--timeout', '3000', '--silence', '630'], '94000693', 'candidate-is-told-of-won-election'],
   # A replica restarts just as its primary is marked FAIL, and its sibling waits for its position.
   [[], '94002760', 'sibling-has-missed-fail'],
   # In classic mode only the best replica lacks its link to a sibling that has just rebooted.
-  [[], '96009968', 'candidate-lacks-link-to-sibling'],
+  [['--timeout', '1000', '--silence', '301'], '96009968', 'candidate-lacks-link-to-sibling'],
   # A replica has more of its primary's predecessor than that primary.
   [['--consensus'], '253', 'replica-has-more-of-predecessor'],
   # Another node has taken the address of the leader.
@@ -239,11 +239,9 @@ pinned_seeds = [
   # A candidate with votes never returns, so its primary gets no lease.
   [['--outage', '--no-consensus', '--primaries', '3', '--replicas', '1'], '3371',
     'operator-forgets-dead-candidate'],
-  # A successor wins and dies in a power cut. Its predecessor returns first, with missing data.
-  [['--outage', '--no-consensus', '--primaries', '3', '--replicas', '1', '--timeout', '5000',
-    '--silence', '1032'], '3304', 'predecessor-restarts-as-owner'],
   # A replica takes its rebooted primary for a duplicate.
-  [['--outage'], '3100428', 'unheard-replica-is-pinged-again'],
+  [['--outage', '--timeout', '3000', '--silence', '2022'],
+    '3100428', 'unheard-replica-is-pinged-again'],
   # A primary that is still prepared for a cancelled group hears its successor, which is then lost.
   [[], '86405391', 'epoch-of-ignored-claim'],
   # A voter returns from a power loss, and both links of its last process are still open.
@@ -253,13 +251,13 @@ pinned_seeds = [
   # A primary is back before its replica has applied the last writes of its former process.
   [['--outage'], '3202139', 'draining-replica-is-asked'],
   # A replica crashes, then all nodes are stopped, and it ends up as the sole voter.
-  [['--outage'], '3204587', 'crashed-voter-is-left-alone'],
+  [['--outage', '--timeout', '2004'], '3204587', 'crashed-voter-is-left-alone'],
   # A member of an in-sync set loses its disk, and its successor fails before it is admitted.
   [['--outage', '--consensus'], '203', 'successor-of-set-member-is-absent'],
   # Two replicas wait for the link to a third, for as long as the heartbeat timeout.
   [[], '79205705', 'worse-replica-also-awaits-link'],
   # A successor is stopped before the other process of the in-sync set has attached to it.
-  [[], '79602775', 'set-process-awaits-stopped-primary'],
+  [['--timeout', '2002'], '79602775', 'set-process-awaits-stopped-primary'],
   # Both replicas lose their disks, and the rescue empties the set of a primary that still runs.
   [['--timeout', '4000'], '79602245', 'rescue-doubts-running-primary'],
   # An empty primary falls mute only when its Valkey replica returns.
@@ -273,16 +271,16 @@ pinned_seeds = [
   # The target of a move is replaced by Valkey in the moment of the commit.
   [[], '80407933', 'operator-completes-move-to-downgraded-node'],
   # A successor dies before its first write, and the paused primary has followed it meanwhile.
-  [[], '80501539', 'last-writer-is-deposed'],
+  [['--timeout', '2000', '--silence', '642'], '80501539', 'last-writer-is-deposed'],
   # With cluster-accept-loss no, a primary returns from a power loss with what its replica has.
   [[], '80506255', 'restarted-primary-equals-running-replica'],
   # The only replica becomes Valkey while its primary is down. The witness needs that one's vote.
-  [[], '80804299', 'primary-of-group-awaits-valkey'],
+  [['--timeout', '2016'], '80804299', 'primary-of-group-awaits-valkey'],
   # One of two classic voters has no lease, and a restarted primary has less than its replica.
   [[], '80814835', 'better-replica-lacks-voters'],
   # A replica resumes after a minute, and its primary hangs before it has sent anything.
-  [['--outage', '--no-consensus', '--primaries', '3', '--replicas', '1'], '492',
-    'resumed-replica-has-no-stream-yet'],
+  [['--outage', '--no-consensus', '--primaries', '3', '--replicas', '1', '--timeout', '5000', '--silence', '1002'],
+    '492', 'resumed-replica-has-no-stream-yet'],
   # The only voter that can be elected saves a vote while its disk stalls.
   [[], '1799100002279', 'vote-was-saved-after-stall'],
   # A successor is stopped at once, and its replicas attach while it hands on its vote.

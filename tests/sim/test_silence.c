@@ -58,6 +58,8 @@ START_TEST(unreachable_hosts_are_replaced_one_right_after_the_other)
 {
     struct sim *sim = world(_i);
     sim_power_off(sim, PRIMARY(0));
+    /* The model's stream can be so late that a replica lacks the last heartbeat's writes. */
+    sim->options.is_idle = true;
     expect_successor(sim, 0, 2300);
     sim_isolate(sim, PRIMARY(1));
     expect_successor(sim, 1, 2500);

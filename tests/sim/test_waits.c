@@ -73,6 +73,50 @@ START_TEST(a_shard_awaits_a_winner_that_its_voters_have_forgotten)
 }
 END_TEST
 
+static bool most_know_owner(struct sim *sim, sim_who owner)
+{
+    struct node_id id = sim_id(sim, owner);
+    unsigned count = 0;
+    for (unsigned who = 0; who < sim_node_count(sim); who++) {
+        const struct cluster *core = sim_core(sim, who);
+        if (core == NULL) continue;
+        count += node_id_equal(cluster_peer_id(core, (size_t)cluster_slot_owners(core)[0]), &id);
+    }
+    return count > sim_node_count(sim) / 2;
+}
+
+/* All nodes have heard of the winner, and lose their power before they have saved that. Its
+ * predecessor returns without data, and waits for it. That is no late failover. */
+START_TEST(a_predecessor_that_returns_as_the_owner_awaits_the_winner)
+{
+    struct sim *sim = sim_create(&(struct sim_options){
+        .primaries = 3, .replicas = 1, .seed = (uint64_t)_i, .files = SIM_FILES_AOF });
+    const sim_who winner = REPLICA(0, 0);
+    wait_for(sim, sim_is_healthy, 20000, PRIMARY(0));
+    sim_run(sim, 5000);
+    sim_crash(sim, PRIMARY(0));
+    expect_within(sim, sim_is_primary(sim, winner), 5000);
+    for (unsigned who = 1; who < sim_node_count(sim); who++)
+        if (who != sim_index(sim, winner)) sim_set_disk(sim, who, false, 500);
+    expect_within(sim, most_know_owner(sim, winner), 400);
+    sim_power_off(sim, winner);
+    for (unsigned who = 0; who < sim_node_count(sim); who++) {
+        if (sim_core(sim, who) != NULL) sim_power_off(sim, who);
+        sim_set_disk(sim, who, false, 0);
+    }
+    for (unsigned who = 0; who < sim_node_count(sim); who++)
+        if (who != sim_index(sim, winner))
+            sim_restart(sim, who, who == 0 ? RESTART_EMPTY : RESTART_WITH_DATA);
+    sim_run(sim, 20000);
+    sim_expect_no_violation(sim);
+    expect_reached("predecessor-restarts-as-owner");
+    ck_assert_uint_eq(writer_of(sim, 0), NOBODY);
+    sim_restart(sim, winner, RESTART_WITH_DATA);
+    expect_within(sim, sim_may_write(sim, winner), 20000);
+    sim_destroy(sim);
+}
+END_TEST
+
 /* The bits of `_i` choose the nodes that lose their power before they have saved who has won. */
 START_TEST(a_shard_heals_if_any_node_remembers_the_winner)
 {
@@ -107,5 +151,6 @@ int main(void)
     tcase_add_loop_test(tcase, the_minute_begins_no_sooner_than_the_primary_fails, 0, 8);
     tcase_add_loop_test(tcase, a_shard_awaits_a_winner_that_its_voters_have_forgotten, 1, 4);
     tcase_add_loop_test(tcase, a_shard_heals_if_any_node_remembers_the_winner, 0, 15);
+    tcase_add_loop_test(tcase, a_predecessor_that_returns_as_the_owner_awaits_the_winner, 1, 4);
     return run_stories(tcase, "waits");
 }

@@ -401,7 +401,12 @@ static void note_known_lag(struct cluster *cluster, const struct peer *primary)
         recovery->is_loss = false;
         return;
     }
-    if (!peer_is_failed(primary) || cluster->facts.offset >= primary->offset) return;
+    /* A supervisor may have restarted the primary before anybody marked it FAIL. That process asks
+     * this replica to take over, and does not know how far the one before it had come. */
+    const struct election *election = &cluster->election;
+    bool is_asked = election->state != ELECTION_IDLE && election->kind == ELECTION_FORCED;
+    if (!peer_is_failed(primary) && !is_asked) return;
+    if (cluster->facts.offset >= MAX(primary->offset, primary->crash_offset)) return;
     recovery->is_loss = true;
     if (recovery->given_up_count == 0) recovery->given_up[recovery->given_up_count++] = primary->id;
 }

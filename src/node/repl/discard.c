@@ -5,7 +5,6 @@
  * needs it as a replica. */
 #include "node/repl/discard.h"
 
-#include "base/number.h"
 #include "cluster/loss_view.h"
 #include "engine/import.h"
 #include "node/aof/replay.h"
@@ -16,7 +15,6 @@
 #include "node/repl/removed.h"
 #include "persist/aof/tail_commands.h"
 #include "repl/rollback.h"
-#include "resp/reply.h"
 #include <stdio.h>
 
 static struct discard *state_of(const struct node *node)
@@ -72,32 +70,12 @@ static void save_ended(struct node *node, const struct removed_outcome *outcome)
                   .cause = what);
 }
 
-/* A key may have expired by the time of a replay, and a write would then create it anew, without an
- * expiry. So its expiry follows each write that does not name it. */
-static void append_expiry(struct node *node, uint32_t db, const struct request *write,
-                          struct bytes name, struct buffer *into)
-{
-    struct key key = keyspace_key(node->keyspace, db, name);
-    const struct entry *entry =
-        keyspace_peek(node->keyspace, &(struct access){ .ignores_expiry = true }, &key);
-    if (entry == NULL || entry_expiry_ms(entry) == EXPIRY_NONE) return;
-    char text[NUMBER_TEXT_MAX];
-    struct bytes expiry =
-        bytes_of(text, number_print_unsigned((uint64_t)entry_expiry_ms(entry), text));
-    if (bytes_equal(write->argv[write->argc - 1], expiry)) return;
-    struct bytes words[] = { BYTES("PEXPIREAT"), name, expiry, BYTES("NX") };
-    resp_write_command(into, COUNT_OF(words), words);
-}
-
-static int32_t inspect_write(void *context, uint32_t db, size_t argc, const struct bytes *argv,
-                             struct buffer *after)
+static int32_t slot_of_write(void *context, uint32_t db, size_t argc, const struct bytes *argv)
 {
     struct node *node = context;
     struct request write = { .argc = (uint32_t)argc, .argv = (struct bytes *)argv };
     const struct key_places *keys = engine_keys_written(node->engine, &write);
     if (keys == NULL || db >= keyspace_database_count(node->keyspace)) return -1;
-    for (uint32_t i = 0; i < keys->count; i++)
-        append_expiry(node, db, &write, argv[keys->items[i].index], after);
     return (int32_t)keyspace_slot_of(node->keyspace, db, argv[keys->items[0].index]);
 }
 
@@ -157,7 +135,7 @@ static enum tail_progress collect(struct node *node, struct rollback_fork fork)
     struct tail_range range = { .from = fork.offset,
                                 .to = last_write_offset(node),
                                 .size_max = REMOVED_COMMANDS_BYTES_MAX,
-                                .inspect = inspect_write,
+                                .slot_of = slot_of_write,
                                 .context = node };
     if (discard->tail == NULL) discard->tail = tail_of_backlog(node, range, fork.db);
     enum tail_progress progress =

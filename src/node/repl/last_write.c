@@ -29,18 +29,14 @@ int64_t last_write_acknowledged_offset(const struct node *node)
     return before_gap(&state_of(node)->unacknowledged, last_write_offset(node));
 }
 
-static uint64_t count_expired(const struct node *node)
-{
-    struct keyspace_stats stats;
-    keyspace_stats_read(node->keyspace, &stats);
-    return stats.expired + stats.expired_fields;
-}
-
 static void note_present(struct node *node, struct last_write *last)
 {
     last->offset = before_gap(&last->idle, backlog_written_offset(node->backlog));
     last->dirty = keyspace_dirty(node->keyspace);
-    last->expired = count_expired(node);
+    struct keyspace_stats stats;
+    keyspace_stats_read(node->keyspace, &stats);
+    last->expired = stats.expired;
+    last->expired_fields = stats.expired_fields;
 }
 
 /* A replica's stream changes the data without records. */
@@ -52,8 +48,12 @@ static void last_write_turn(struct node *node)
 
 static bool has_only_expired(const struct node *node, const struct last_write *last)
 {
-    if (keyspace_dirty(node->keyspace) != last->dirty || count_expired(node) == last->expired)
-        return false;
+    struct keyspace_stats stats;
+    keyspace_stats_read(node->keyspace, &stats);
+    uint64_t fields = stats.expired_fields - last->expired_fields;
+    if (stats.expired == last->expired && fields == 0) return false;
+    /* An expired key counts as no change. A field counts as one, and as two if it was the last. */
+    if (keyspace_dirty(node->keyspace) - last->dirty > 2 * fields) return false;
     for (size_t i = 0; i < engine_propagation_count(node->engine); i++)
         if (engine_propagation_at(node->engine, i).session != NULL) return false;
     return true;

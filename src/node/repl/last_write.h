@@ -15,7 +15,7 @@ struct last_write {
     bool was_primary;                  /* by nodes.conf, at the start */
     /* The last write and the keyspace's counters, before the records that come next. */
     int64_t offset;
-    uint64_t dirty, expired;
+    uint64_t dirty, expired, expired_fields;
 };
 
 int64_t last_write_offset(const struct node *node);

@@ -95,8 +95,7 @@ static void append(struct tail_commands *tail, uint64_t transaction_end, size_t 
                    const struct bytes *argv)
 {
     int db = tail->reader->run.db;
-    struct buffer after = { 0 };
-    int32_t slot = tail->range.inspect(tail->range.context, (uint32_t)db, argc, argv, &after);
+    int32_t slot = tail->range.slot_of(tail->range.context, (uint32_t)db, argc, argv);
     if (slot < 0) transaction_end = 0; /* the error would abort the rest */
     if (transaction_end != tail->transaction_end || slot != tail->slot) close_transaction(tail);
     if (db != tail->selected_db) entry_commands_write_select((uint32_t)db, &tail->text);
@@ -105,8 +104,6 @@ static void append(struct tail_commands *tail, uint64_t transaction_end, size_t 
     tail->transaction_end = transaction_end;
     tail->slot = slot;
     (slot < 0 ? write_not_replayed : resp_write_command)(&tail->text, argc, argv);
-    buffer_append(&tail->text, buffer_bytes(&after));
-    buffer_fini(&after);
     tail->count++;
 }
 

@@ -14,10 +14,8 @@
 struct tail_range {
     int64_t from, to;  /* the offsets before and behind the wanted writes */
     uint64_t size_max; /* of the copy */
-    /* Returns the slot of a write, or -1 if it has no key. It may append commands to `after`, which
-     * then follow that write. */
-    int32_t (*inspect)(void *context, uint32_t db, size_t argc, const struct bytes *argv,
-                       struct buffer *after);
+    /* Returns the slot of a write, or -1 if it has no key. */
+    int32_t (*slot_of)(void *context, uint32_t db, size_t argc, const struct bytes *argv);
     void *context;
 };
 

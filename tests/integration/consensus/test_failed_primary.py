@@ -108,6 +108,7 @@ class MissedWrites(voters.VotersCase):
         replica_id = replica.id
         primary.call("DEBUG", "SET-ACTIVE-EXPIRE", 0)
         primary.call("SET", eirtest.keys_of_slots([0], "short")[0], "", "PX", 1)
+        primary.call("HSETEX", eirtest.keys_of_slots([0], "hash")[0], "PX", 1, "FIELDS", 1, "f", "")
         primary.call("SET", voters.KEY, "everywhere")
         eirtest.wait_replicated(primary, 1)
         replica.stop()
@@ -132,8 +133,9 @@ class MissedWrites(voters.VotersCase):
     def test_a_replica_that_has_missed_no_write_waits_for_a_minute(self):
         primary, replica, _ = self.stop_replica(repl_ping_replica_period=1)
         wait_offset_named(primary)
+        keys = primary.call("DBSIZE")
         primary.call("DEBUG", "SET-ACTIVE-EXPIRE", 1)
-        wait_until(lambda: primary.client().info("stats")["expired_keys"] == "1")
+        wait_until(lambda: primary.call("DBSIZE") == keys - 2)
         wait_offset_named(primary)
         primary.kill()
         replica.start()

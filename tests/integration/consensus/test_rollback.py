@@ -139,20 +139,6 @@ class Saving(RollbackCase):
         self.assertEqual(self.replay_through_other_shard().returncode, 0)
         self.assertEqual([self.replica.call("GET", key) for key in keys], [b"1", b"1"])
 
-    def test_a_key_that_is_gone_at_the_replay_comes_back_with_its_expiry(self):
-        self.begin()
-        self.replica.call("CONFIG", "SET", "primaryuser", "", "primaryauth", "")
-        self.primary.call("SET", LIST, 5, "EX", 1000)
-        expiry = self.primary.call("PEXPIRETIME", LIST)
-        eirtest.wait_replicated(self.primary)
-        cut_stream(self.replica)
-        self.primary.call("INCR", LIST)
-        take_over(self.replica)
-        self.wait_synced()
-        self.replica.call("DEL", LIST)
-        self.assertEqual(replay(*files(self.primary), self.replica).returncode, 0)
-        self.assertEqual(self.replica.call("PEXPIRETIME", LIST), expiry)
-
     def test_a_short_backlog_leaves_a_snapshot(self):
         self.begin(repl_backlog_size="16kb")
         write_in_two_databases(self.client)

@@ -244,7 +244,8 @@ START_TEST(a_replica_that_still_hears_its_failed_primary_reports_a_loss_if_it_la
 END_TEST
 
 /* Without an AOF the writes are gone with the process, so the replica takes over at once. It must
- * report them if it lacks those of the last heartbeat (odd runs), and nothing otherwise. */
+ * report them if it lacks those of the last heartbeat (odd runs), and nothing otherwise. In the
+ * later runs the primary is back before anybody has missed it. */
 START_TEST(a_replica_that_replaces_a_crashed_primary_at_once_reports_a_loss_if_it_lags)
 {
     struct sim *sim =
@@ -256,6 +257,7 @@ START_TEST(a_replica_that_replaces_a_crashed_primary_at_once_reports_a_loss_if_i
     sim->options.is_idle = true;
     sim_run(sim, 500);
     sim_crash(sim, PRIMARY(0));
+    if (_i > 8) sim_restart(sim, PRIMARY(0), RESTART_EMPTY);
     expect_within(sim, sim_may_write(sim, REPLICA(0, 0)), 1000);
     sim_run(sim, 1000);
     ck_assert_uint_eq(cluster_loss_count(sim_core(sim, REPLICA(0, 0))), lags);
@@ -815,7 +817,7 @@ int main(void)
     tcase_add_loop_test(
         tcase, a_replica_that_still_hears_its_failed_primary_reports_a_loss_if_it_lags, 1, 13);
     tcase_add_loop_test(
-        tcase, a_replica_that_replaces_a_crashed_primary_at_once_reports_a_loss_if_it_lags, 1, 9);
+        tcase, a_replica_that_replaces_a_crashed_primary_at_once_reports_a_loss_if_it_lags, 1, 17);
     tcase_add_loop_test(tcase, the_best_replica_wins_although_classic_voters_have_slow_disks, 1,
                         31);
     tcase_add_test(tcase, a_classic_primary_whose_disk_fails_still_stops);

@@ -2,6 +2,7 @@
  * scenarios in this file's table are also run with a deliberate bug, which the invariant named in
  * their row must catch. */
 #include "cluster/plan_view.h"
+#include "cluster/state/internal.h"
 #include "sim/group/faults.h"
 #include "sim/group/story_test.h"
 
@@ -395,7 +396,11 @@ START_TEST(primaries_are_spread_when_all_nodes_are_back_and_the_plan_is_not_paus
     ck_assert(!sim_are_primaries_spread(sim));
     sim_pause_plan(sim, 0, 0);
     expect_within(sim, sim_are_primaries_spread(sim) && sim_is_in_shape(sim), 10000);
-    ck_assert_uint_eq(sim->shape.spreads, 1);
+    /* The planner repeats an order that has overtaken the end of the pause. */
+    uint64_t takeovers = 0;
+    for (unsigned who = 0; who < sim_node_count(sim); who++)
+        takeovers += sim_core(sim, who)->counters.takeovers[TAKEOVER_ORDER];
+    ck_assert_uint_eq(takeovers, 1);
     finish(sim);
 }
 END_TEST

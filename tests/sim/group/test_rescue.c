@@ -517,8 +517,8 @@ int main(void)
                         0, 4);
     tcase_add_loop_test(tcase, a_cache_waits_for_a_member_without_a_vote_for_a_minute, 0, 2);
     tcase_add_loop_test(tcase, a_rescue_survives_a_fault_at_each_step, 0, 2 * STEP_FAULTS);
-    tcase_add_loop_test(tcase, a_member_that_has_voted_returns_to_a_group_that_works_after_all, 0,
-                        3);
+    tcase_add_loop_test(tcase, a_member_that_has_voted_returns_to_a_group_that_works_after_all, 2,
+                        5);
     tcase_add_loop_test(tcase, a_sole_voter_goes_on_if_a_new_voter_dies, 0, 2);
     tcase_add_loop_test(tcase, with_the_rule_the_cluster_recovers, 0, plant_count);
     tcase_add_loop_test(tcase, without_it_the_invariant_is_violated, 0, plant_count);

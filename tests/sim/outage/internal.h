@@ -113,7 +113,7 @@ struct outage_shard {
     time_ms earlier_ms;
     uint64_t seen_writes; /* `served.writes` at the last poll */
     time_ms written_ms;   /* when that last rose */
-    time_ms began_ms; /* when the shard's latest primary began to serve */
+    time_ms began_ms;     /* when the shard's latest primary began to serve */
     struct oracle_answer due;
     time_ms due_since_ms, overhead_ms;
     /* The most time that the shard can have counted towards a recovery timeout. */
