@@ -114,7 +114,7 @@ pinned_seeds = [
   ['a promotion that is lost with a sole voter', ['--only', 'lost-promotion'], '5',
     'lost-promotion-taken-back'],
   ['an old FAIL of a former primary', ['--sync'], '1798303528109', 'old-fail-of-new-primary'],
-  ['a replica syncs before the winner is polled', ['--outage', '--mode', 'consensus'], '450',
+  ['a replica syncs before the winner is polled', ['--outage', '--mode', 'consensus'], '1390',
     'replica-syncs-before-winner-is-polled'],
   ['an empty node takes back a lost promotion', ['--only', 'lost-promotion'], '68',
     'empty-primary-awaits-former'],
