@@ -86,7 +86,7 @@ class RestartedReplicas(voters.VotersCase):
         self.assertNotIn("given-up", health(primary)["kinds"])
 
     @eirtest.long
-    def test_with_accept_loss_a_replica_serves_and_the_primary_sets_its_data_aside(self):
+    def test_with_accept_loss_a_replica_serves_and_the_primary_logs_what_it_drops(self):
         cluster = self.form(1, 3, appendonly="yes", appendfsync="always")
         primary, *replicas = shard_of(cluster)
         primary.call("CONFIG", "SET", "cluster-accept-loss", "yes")
@@ -96,7 +96,8 @@ class RestartedReplicas(voters.VotersCase):
         self.expect_healed(cluster)
         wait_until(lambda: "given-up" in health(successor)["kinds"])
         voters.wait_follows(primary.start(), successor)
-        self.assertEqual(len(set_aside(primary)), 1)
+        self.assertIn("not set aside: cluster-accept-loss is yes", primary.log())
+        self.assertEqual(set_aside(primary), [])
 
 
 class MissedWrites(voters.VotersCase):

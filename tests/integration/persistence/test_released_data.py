@@ -393,13 +393,18 @@ class FailedPrimary(eirtest.TestCase):
                 bound_ms = copy[copy.index(b"wait-ms") + 1]
                 return b"awaits-node" in copy and (bound_ms is not None) == is_bounded
             eirtest.wait_until(lambda: all(map(matches, replicas)), 20)
-        _, *replicas = self.open_sample()
-        for node in replicas:
-            node.start()
-        wait_bounded(True)
-        for node in replicas:  # lower the maximum age of a replica's data from 21 s to 3 s
-            node.call("CONFIG", "SET", "cluster-replica-validity-factor", 1)
-        wait_bounded(False)
+        # The primary has served for 3 s without the replicas, which counts as missed writes.
+        # Without that record, the one of its failure ends the wait after a minute.
+        for has_ages in True, False:
+            _, *replicas = self.open_sample()
+            for node in replicas:
+                path = pathlib.Path(node.folder, "nodes.conf")
+                if not has_ages:
+                    path.write_text(re.sub(r" eir-ages \S+", "", path.read_text()))
+                node.start()
+            # A wait has no bound either until the voters have failed the primary, and answered.
+            eirtest.wait_until(lambda: int(node.client().info()["uptime_in_seconds"]) > 4)
+            wait_bounded(not has_ages)
 
     def test_the_primary_tells_that_its_last_load_has_crashed(self):
         primary, replica, _ = self.open_sample()
