@@ -1,8 +1,8 @@
 """Tests that changing the option cluster-pinned-databases never loses a key."""
 import os
+import pathlib
 import shutil
 
-import backups
 import cluster_cli
 import eirtest
 import one_shard
@@ -25,8 +25,10 @@ def rewrite(node):
 
 
 def data_files(node):
-    return {name: content for name, content in backups.read_directory(node.folder).items()
-            if name.endswith((".rdb", ".aof", ".manifest"))}
+    """Opens no other file, since the node may be replacing its nodes.conf."""
+    folder = pathlib.Path(node.folder)
+    return {str(path.relative_to(folder)): path.read_bytes() for path in folder.rglob("*")
+            if path.suffix in (".rdb", ".aof", ".manifest")}
 
 
 class Files(eirtest.TestCase):
