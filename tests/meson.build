@@ -48,6 +48,7 @@ if check_dep.found()
   endforeach
 
   # Histories that are known to fail: the simulator, the seed, its options, and the violation.
+  # None is known.
   foreach known : []
     test('sim/known-failure-' + known[1], python, suite: 'sim', timeout: 600,
       args: [files('sim/known_failure.py'), known[3], known[0], '--seed', known[1], known[2]])

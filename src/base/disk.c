@@ -69,6 +69,15 @@ struct disk_room disk_room(struct disk *disk, const char *directory)
     return disk->ops->room(disk, directory);
 }
 
+uint64_t disk_size_of(struct disk *disk, const char *name)
+{
+    struct file *file = NULL;
+    uint64_t size = 0;
+    if (disk_open(disk, name, DISK_READ, &file) || file_size(file, &size)) size = 0;
+    file_close(file);
+    return size;
+}
+
 enum err file_allocate(struct file *file, uint64_t size)
 {
     return file->ops->allocate(file, size);

@@ -92,6 +92,7 @@ NODISCARD enum err disk_lock(struct disk *disk, const char *name, struct file **
 /* Syncs the directory that holds the name. */
 NODISCARD enum err disk_sync_name(struct disk *disk, const char *name);
 struct disk_room disk_room(struct disk *disk, const char *directory);
+uint64_t disk_size_of(struct disk *disk, const char *name); /* 0 if it cannot be opened */
 
 NODISCARD enum err file_append(struct file *file, struct bytes bytes);
 /* Reads up to capacity bytes; *got is 0 at the end of the file. */

@@ -84,7 +84,7 @@ static void apply_offset(struct cluster *cluster, struct peer *sender,
                          const struct cluster_message *message)
 {
     if (sender->offset == 0) sender->offset_zero_ms = cluster->now_ms;
-    if (sender->offset != 0 && message->offset > sender->offset) sender->crash_offset = 0;
+    if (sender->offset != 0 && message->offset > sender->offset) sender->offset_before_restart = 0;
     sender->offset = message->offset;
     sender->offset_heard_ms = cluster->now_ms;
     ensure(sender->offset_heard_ms > 0);

@@ -37,11 +37,7 @@ static uint64_t size_on_disk(struct disk *disk, const struct removed_file *file)
 {
     char name[REMOVED_NAME_SIZE];
     removed_file_name(file, name);
-    struct file *opened = NULL;
-    uint64_t size = 0;
-    if (disk_open(disk, name, DISK_READ, &opened) || file_size(opened, &size)) size = 0;
-    file_close(opened);
-    return size;
+    return disk_size_of(disk, name);
 }
 
 static int compare_age(const void *a, const void *b)

@@ -131,18 +131,18 @@ static bool is_langgraph_store(const struct search_definition *definition)
                   { "$.key", FIELD_TAG },
                   { "$.created_at", FIELD_NUMERIC },
                   { "$.updated_at", FIELD_NUMERIC } };
-    size_t mark_count = sizeof(marks) / sizeof(marks[0]), text_count = 0;
+    size_t text_count = 0;
     unsigned found = 0;
     for (size_t i = 0; i < definition->field_count; i++) {
         const struct search_field *field = &definition->fields[i];
         text_count += field->type == FIELD_TEXT;
-        for (size_t mark = 0; mark < mark_count; mark++) {
+        for (size_t mark = 0; mark < COUNT_OF(marks); mark++) {
             if (field->type == marks[mark].type &&
                 bytes_equal(field->identifier, bytes_text(marks[mark].path)))
                 found |= 1u << mark;
         }
     }
-    return definition->is_json && text_count == 1 && found == (1u << mark_count) - 1;
+    return definition->is_json && text_count == 1 && found == (1u << COUNT_OF(marks)) - 1;
 }
 
 static struct search_definition *create_from(const struct search_definition *draft,

@@ -406,7 +406,7 @@ static void note_known_lag(struct cluster *cluster, const struct peer *primary)
     const struct election *election = &cluster->election;
     bool is_asked = election->state != ELECTION_IDLE && election->kind == ELECTION_FORCED;
     if (!peer_is_failed(primary) && !is_asked) return;
-    if (cluster->facts.offset >= MAX(primary->offset, primary->crash_offset)) return;
+    if (cluster->facts.offset >= MAX(primary->offset, primary->offset_before_restart)) return;
     recovery->is_loss = true;
     if (recovery->given_up_count == 0) recovery->given_up[recovery->given_up_count++] = primary->id;
 }

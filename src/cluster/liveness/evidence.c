@@ -24,7 +24,8 @@ static void forget_process(struct cluster *cluster, struct peer *peer)
     /* The primary may have written on while this node was paused. */
     bool is_stale = !failure_input_is_fresh(cluster, promise_granted_ms(peer));
     peer->former_offset = peer_is_owner(peer) && !is_stale ? failover_offset_needed(&facts) : 0;
-    peer->crash_offset = peer_is_owner(peer) ? MAX(peer->crash_offset, peer->offset) : 0;
+    peer->offset_before_restart =
+        peer_is_owner(peer) ? MAX(peer->offset_before_restart, peer->offset) : 0;
     peer->evidence = (struct evidence){ 0 };
     peer->minority_ms = 0;
     peer->was_primary = false;

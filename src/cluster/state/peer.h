@@ -168,7 +168,7 @@ struct peer {
     uint64_t config_epoch;
     uint64_t claimed_epoch; /* no member: that of a claim which is ignored; else 0 */
     uint64_t offset; /* replication offset it showed last */
-    uint64_t crash_offset; /* the same before a restart; 0 once its offset has risen again */
+    uint64_t offset_before_restart; /* likewise; 0 once its offset has risen again */
     uint64_t former_offset; /* made a replica up to date before its last restart; 0: unknown */
     time_ms offset_heard_ms;
     time_ms offset_zero_ms; /* when it was last known to be 0 */

@@ -63,16 +63,6 @@ void removed_forget(struct node *node)
     state_of(node)->was_tried = false;
 }
 
-/* 0 if there is no such file. */
-static uint64_t size_of_file(const struct node *node, const char *name)
-{
-    struct file *file = NULL;
-    uint64_t size = 0;
-    if (disk_open(node->options.disk, name, DISK_READ, &file) || file_size(file, &size)) size = 0;
-    file_close(file);
-    return size;
-}
-
 static void remove_unfinished(struct node *node)
 {
     enum err err = disk_remove(node->options.disk, UNFINISHED_FILE);
@@ -125,7 +115,7 @@ static void end(struct node *node, enum err err)
 {
     struct removed *removed = state_of(node);
     const char *failure =
-        err ? err_text(err) : make_room(node, size_of_file(node, UNFINISHED_FILE), 0);
+        err ? err_text(err) : make_room(node, disk_size_of(node->options.disk, UNFINISHED_FILE), 0);
     if (failure == NULL) {
         removed_file_name(&removed->file, removed->outcome.name);
         err = disk_rename(node->options.disk, UNFINISHED_FILE, removed->outcome.name);
@@ -141,7 +131,7 @@ static bool begin_snapshot(struct node *node, const struct removed_request *requ
 {
     struct removed_request whole = *request;
     whole.from = -1;
-    return begin(node, &whole, 0, size_of_file(node, node->config->dbfilename));
+    return begin(node, &whole, 0, disk_size_of(node->options.disk, node->config->dbfilename));
 }
 
 static void snapshot_ended(struct node *node, struct snapshot_job *snapshot, enum err err)
@@ -212,7 +202,8 @@ void removed_save_commands(struct node *node, const struct removed_request *requ
 
 static void removed_begin(struct node *node)
 {
-    if (node->cluster != NULL && size_of_file(node, UNFINISHED_FILE) > 0) remove_unfinished(node);
+    if (node->cluster != NULL && disk_size_of(node->options.disk, UNFINISHED_FILE) > 0)
+        remove_unfinished(node);
 }
 
 const struct service removed_service = {
