@@ -324,6 +324,8 @@ pinned_seeds = [
   [[], '94006543', 'operator-empties-forgotten-owner'],
   # A replica reports after its sibling has seen the primary return. Later that primary dies.
   [[], '1799200028497', 'report-outlives-its-failure'],
+  # An idle primary hands over and stops. Its successor crashes, and it returns with all writes.
+  [[], '1800200029320', 'successor-names-inherited-writes'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]

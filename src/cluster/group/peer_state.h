@@ -20,8 +20,9 @@ struct peer_name {
 
 /* Whether a member's copy lacks writes of its shard. Only `has_missed_writes` is saved. */
 struct copy_watch {
-    uint64_t tenure;               /* the tenure of its primary that the next two are about */
+    uint64_t tenure;               /* the tenure of its primary that the next three are about */
     uint64_t written_offset;       /* where the last known write ends; 0: unknown */
+    uint64_t inherited_offset;     /* the same of the tenure before, until this one names one */
     uint64_t streamed_incarnation; /* the member's last process that had the stream; 0: none */
     bool has_missed_writes;
 };

@@ -113,10 +113,17 @@ static bool follow_writes(const struct cluster *cluster, struct peer *replica)
     if (tenure != copy->tenure) {
         copy->tenure = tenure;
         copy->written_offset = primary == cluster->me ? cluster->facts.offset : primary->offset;
+        copy->inherited_offset = primary->group.watch.copy.written_offset;
         copy->streamed_incarnation = 0;
     }
-    uint64_t before = copy->written_offset;
-    copy->written_offset = MAX(before, find_named_offset(cluster, primary));
+    uint64_t before = copy->written_offset, named = find_named_offset(cluster, primary);
+    /* The last header of a promoted replica may be seconds old. So the first offset that it names
+     * shows new writes only where it lies beyond those of its predecessor. */
+    uint64_t inherited = before != 0 ? MIN(named, copy->inherited_offset) : 0;
+    COVERAGE_MARK("successor-names-inherited-writes", inherited > before && inherited == named);
+    before = MAX(before, inherited);
+    if (named != 0) copy->inherited_offset = 0;
+    copy->written_offset = MAX(before, named);
     return before != 0 && copy->written_offset > before;
 }
 
