@@ -23,7 +23,8 @@
  *
  * Hard evidence comes within 0.2 s where the process died on a machine that lived, the host closed
  * every link in order, and the dead one was calm, too: then every voter had links with it. A reset
- * proves nothing, so one reset link (net.c) makes it a matter of silence. */
+ * proves nothing, so one reset link (net.c) makes it a matter of silence. So does a shard's very
+ * first write, if no replica has it: an empty replica never replaces a primary with data early. */
 #include "sim/world.h"
 
 #define LOOK_US       (50 * MS)
@@ -203,6 +204,13 @@ static bool can_be_filled(struct sim *sim, const struct sim_node *dead, unsigned
     return false;
 }
 
+static bool has_only_empty_heirs(struct sim *sim, const struct sim_node *dead)
+{
+    for (uint32_t i = 0; i < sim->member_count; i++)
+        if (is_successor(sim, &sim->nodes[i], dead) && sim->nodes[i].data.offset > 0) return false;
+    return dead->data.offset > 0;
+}
+
 /* --- the clock --- */
 
 static bool is_filled_by(struct sim *sim, unsigned owner, unsigned slot)
@@ -239,6 +247,9 @@ static void look_at(struct sim *sim, struct sim_node *dead)
         return;
     }
     if (vacancy->since_us == TIME_NEVER) vacancy->since_us = sim->now_us;
+    bool lacks_first_write = owner == NOBODY && has_only_empty_heirs(sim, dead);
+    COVERAGE_MARK("replicas-lack-first-write", lacks_first_write && vacancy->is_hard);
+    vacancy->is_hard &= !lacks_first_write;
     time_ms timeout_ms = sim->options.node_timeout_ms;
     time_ms bound_ms = vacancy->is_hard ? HARD_MS + EVIDENCE_MS : timeout_ms * 3 / 2 + 2000;
     bound_ms += bound_ms * DRIFT_PERCENT / 100;

@@ -326,6 +326,9 @@ pinned_seeds = [
   [[], '1799200028497', 'report-outlives-its-failure'],
   # An idle primary hands over and stops. Its successor crashes, and it returns with all writes.
   [[], '1800200029320', 'successor-names-inherited-writes'],
+  # A primary crashes before any replica has its first write.
+  [[], '1800200036636', 'replicas-lack-first-write'],
+  [[], '1800200038108', 'replicas-lack-first-write'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]
