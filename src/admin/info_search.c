@@ -102,7 +102,7 @@ void info_search(struct node *node, struct info_sink *sink)
                 "Memory of indexes that is about to be freed, and does not count for maxmemory") },
         { "eir_search_stale_keys", INT(stats.stale_count),
           GAUGE("eir_search_stale_keys", "Changed keys that indexes have yet to read") },
-        { "eir_search_backfills", INT(catalog_lag(catalog).backfill_count),
+        { "eir_search_backfills", INT(catalog_lag(catalog)->backfill_count),
           GAUGE("eir_search_backfills", "Indexes that are still reading the existing keys") },
         { "eir_search_backfill_ratio", REAL(stats.backfill_share, 2),
           GAUGE("eir_search_backfill_ratio",

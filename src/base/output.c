@@ -145,6 +145,28 @@ void output_append_shared(struct output *output, struct shared *shared, struct b
     output->size += bytes.size;
 }
 
+void output_take(struct output *output, struct output *from)
+{
+    ensure(from->sent == 0);
+    tail_seal(from);
+    /* A few bytes are copied, so that a pipeline of small replies still fills its blocks. */
+    if (from->size <= OUTPUT_BLOCK_SIZE) {
+        for (const struct output_block *block = from->front; block != NULL; block = block->next)
+            output_append(output, bytes_of(block->data, block->size));
+        output_fini(from);
+        return;
+    }
+    tail_seal(output);
+    *(output->tail == NULL ? &output->front : &output->tail->next) = from->front;
+    output->tail = from->tail;
+    tail_open(output);
+    output->size += from->size;
+    output->block_count += from->block_count;
+    output->memory += from->memory;
+    output->shared_size += from->shared_size;
+    output_init(from);
+}
+
 struct output_mark output_mark(struct output *output)
 {
     tail_seal(output);

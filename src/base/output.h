@@ -86,6 +86,9 @@ void output_append(struct output *output, struct bytes bytes);
 /* A reference to counted bytes: one reference is taken, and dropped when they are sent. */
 void output_append_shared(struct output *output, struct shared *shared, struct bytes bytes);
 
+/* Moves all of `from` to the end of the output, and leaves it empty. None of it has been sent. */
+void output_take(struct output *output, struct output *from);
+
 /* A place to come back to: for replies whose header is known only at their end. */
 struct output_mark {
     struct output_block *block;

@@ -32,6 +32,7 @@ struct engine *engine_create(const struct engine_options *options)
     engine->run_flush = options->run_flush;
     engine->refuses_type = options->refuses_type;
     engine->output_room = options->output_room;
+    engine->waits_for_indexing = options->waits_for_indexing;
     engine->find_taker = options->find_taker;
     engine->keyspace = options->keyspace;
     engine->settings = options->settings;
@@ -270,4 +271,9 @@ void engine_visit_errors(const struct engine *engine,
 {
     for (uint32_t i = 0; i < engine->error_count; i++)
         visit(context, engine->errors[i].code, engine->errors[i].count);
+}
+
+struct session *engine_running_session(const struct engine *engine)
+{
+    return engine->running;
 }

@@ -105,6 +105,8 @@ struct engine_options {
     bool (*refuses_type)(const struct call *call, enum module_type type);
     /* See call_output_room; may be NULL. */
     size_t (*output_room)(const struct call *call);
+    /* Whether a request that may write has to wait while WAIT_INDEXING is set; may be NULL. */
+    bool (*waits_for_indexing)(const struct call *call);
     /* Asked before a blocked session with `is_relayed` takes an element; may be NULL. After any
      * answer but TAKER_PRESENT the host owes a call of engine_retry_waiters. */
     enum taker (*find_taker)(void *host, const struct session *session);
@@ -207,6 +209,8 @@ size_t engine_execute_run(struct engine *engine, struct session *session,
 /* For the report of a crash: all clients, and whose request runs, without their data. */
 void engine_report_clients(struct engine *engine, struct buffer *into);
 void engine_report_running(struct engine *engine, struct buffer *into);
+/* The client whose request is running, or NULL. For a command of a script, that is its caller. */
+struct session *engine_running_session(const struct engine *engine);
 /* Behind that, and behind the last of those that belong together: runs who waited for their keys.
  * The next turn would do it too. */
 void engine_serve_waiting(struct engine *engine);

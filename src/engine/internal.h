@@ -64,6 +64,7 @@ struct room {
     bool is_lacking;     /* above the limit, and nothing may go: OOM */
     bool is_evicting;    /* still above the limit: the next turn goes on */
     size_t imported;     /* bytes of slot imports that may yet fail: no key goes for them */
+    size_t reserved;     /* see engine_reserve_room */
     uint64_t over_since; /* ticks; 0: not above it */
     uint64_t over_ticks; /* how long it was so in all, without the present time */
 };
@@ -88,6 +89,7 @@ struct engine {
     void (*on_unsupported)(const struct call *call, const char *type, const struct key *key);
     void (*on_index_record)(const struct call *call, struct bytes text); /* may be NULL */
     size_t (*output_room)(const struct call *call);
+    bool (*waits_for_indexing)(const struct call *call);
     void (*run_flush)(struct call *call, void (*flush)(struct call *call)); /* may be NULL */
     bool (*refuses_type)(const struct call *call, enum module_type type);
     enum taker (*find_taker)(void *host, const struct session *session);

@@ -640,6 +640,14 @@ bool call_is_allowed(struct call *call, uint32_t flags)
     return text == NULL;
 }
 
+/* A command of a script cannot wait. */
+static bool waits_for_indexing(const struct call *call)
+{
+    const struct engine *engine = call->engine;
+    return wait_is_set(engine, WAIT_INDEXING) && engine->running == NULL &&
+           engine->waits_for_indexing != NULL && engine->waits_for_indexing(call);
+}
+
 static void find_wait(const struct call *call, uint32_t flags, struct refusal *refusal)
 {
     const struct permit *permit = &call->engine->permit;
@@ -649,7 +657,10 @@ static void find_wait(const struct call *call, uint32_t flags, struct refusal *r
     bool may_write = flags & (CMD_RUNS | CMD_IS_EXEC) && flags & CMD_MAY_REPLICATE &&
                      permit->misconf == NULL && !permit->is_replica;
     enum wait_reason reason = waits_find(call->engine, may_write ? flags | CMD_WRITE : flags);
-    if (reason != WAIT_NONE) delay_or_refuse(call, reason, refusal);
+    if (reason != WAIT_NONE)
+        delay_or_refuse(call, reason, refusal);
+    else if ((may_write || flags & CMD_WRITE) && waits_for_indexing(call))
+        delay(refusal, WAIT_INDEXING, TIME_NEVER);
 }
 
 /* Whoever knows how to go to the primary does so, but for reads of a READONLY connection. */

@@ -18,7 +18,7 @@
 static size_t memory_over(const struct engine *engine)
 {
     size_t limit = engine->settings.memory_max + engine->room.imported;
-    size_t used = memory_lasting();
+    size_t used = memory_lasting() + engine->room.reserved;
     return used > limit ? used - limit : 0;
 }
 
@@ -95,6 +95,11 @@ void room_check(struct engine *engine)
     engine->room.is_lacking = engine->permit.is_loading; /* what is not here yet cannot be chosen */
     if (engine->permit.is_loading || !may_evict(engine)) return;
     make_room(engine);
+}
+
+void engine_reserve_room(struct engine *engine, size_t bytes)
+{
+    engine->room.reserved = bytes;
 }
 
 /* During a pause, `is_lacking` is false whatever the policy. */

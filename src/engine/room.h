@@ -4,6 +4,9 @@
 
 #include "engine/engine.h"
 
+/* From now on, so many bytes count as used, since indexes are about to take them. */
+void engine_reserve_room(struct engine *engine, size_t bytes);
+
 /* Whether this node obeys maxmemory, is above it by more than `slack` bytes, and may evict nothing.
  */
 bool engine_lacks_room(const struct engine *engine, size_t slack);

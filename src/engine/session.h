@@ -191,6 +191,10 @@ struct session {
     struct interception intercept;
     struct deferred_reply *deferred; /* owned; NULL: none, see wait/deferred.h */
 
+    /* For WAIT_INDEXING (node/search/writers.h): the index that it has last written to, or 0, and
+     * when its request began to wait. */
+    uint64_t written_index, held_since;
+
     /* For WAIT: where the stream stood after its last write; set by whoever streams. */
     uint64_t write_offset;
     /* The engine's turn in which it last executed a write: replies of that turn may have to be

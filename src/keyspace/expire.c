@@ -1,7 +1,6 @@
 /* The expiry cycle: finds what is due through the index and deletes it. */
 #include "base/ensure.h"
 #include "keyspace/internal.h"
-#include "keyspace/snapshot_iterator.h"
 
 /* More than a group of four buckets ever holds, nearly always. */
 #define FOUND_MAX 64
@@ -133,7 +132,7 @@ static size_t expire_items(struct keyspace *keyspace, const struct access *acces
         }
         struct entry *entry = owner_of(database, slot, hash);
         struct key key = gate_key_of_entry(keyspace, db, slot, entry);
-        snapshot_iterators_before_edit(keyspace, &key);
+        gate_before_edit(keyspace, &key);
         size_t here = expire_fields(keyspace, access, &key, entry, count_max - work);
         work += MAX(here, (size_t)1);
     }

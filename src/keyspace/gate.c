@@ -1,8 +1,9 @@
 /* The gate that every write passes, and the look-ups below it.
  *
  * Whatever changes a key comes through gate_put, gate_take or gate_tell; so watching, dirt, told
- * changes and the indexes are kept here and nowhere else. Pictures must hear of a change
- * before it happens: where a cell is looked up for writing, and where one is taken out. */
+ * changes and the indexes are kept here and nowhere else. Snapshots and running queries must hear
+ * of a change before it happens: where a cell is looked up for writing, and where one is taken
+ * out. */
 #include "base/ensure.h"
 #include "base/table_inline.h"
 #include "keyspace/internal.h"
@@ -73,6 +74,30 @@ void gate_tell(struct keyspace *keyspace, const struct access *access, const str
         tell(keyspace, access, key, kind);
 }
 
+static __attribute__((noinline)) void warn_observer(struct keyspace *keyspace,
+                                                    const struct key *key)
+{
+    const struct keyspace_observer *observer = keyspace->observer;
+    const struct table_cell *cell =
+        observer->before_change == NULL ? NULL : find_cell(keyspace, key);
+    if (cell != NULL) observer->before_change(observer->context, key, table_cell_entry(cell));
+}
+
+static inline void before_change(struct keyspace *keyspace, const struct key *key)
+{
+    snapshot_iterators_before_change(keyspace, key);
+    if (__builtin_expect(keyspace->observer != NULL, 0)) warn_observer(keyspace, key);
+}
+
+void gate_before_edit(struct keyspace *keyspace, const struct key *key)
+{
+    if (__builtin_expect(keyspace->iterators != NULL, 0))
+        snapshot_iterators_before_edit(keyspace, key);
+    if (__builtin_expect(keyspace->observer != NULL, 0) &&
+        !TEST_HOOK(keyspace->observer->misses_edits))
+        warn_observer(keyspace, key);
+}
+
 void keyspace_observe(struct keyspace *keyspace, const struct keyspace_observer *observer)
 {
     ensure(observer == NULL || keyspace->observer == NULL);
@@ -105,7 +130,7 @@ void gate_discard_value(struct keyspace *keyspace, struct entry *entry)
 struct entry *gate_take(struct keyspace *keyspace, const struct key *key, struct table_cell *cell)
 {
     struct entry *entry = table_cell_entry(cell);
-    snapshot_iterators_before_change(keyspace, key);
+    before_change(keyspace, key);
     keyspace->moves++;
     database_remove(keyspace_database(keyspace, key->db), &keyspace->rules, key, cell);
     return entry;
@@ -134,7 +159,7 @@ static inline __attribute__((always_inline)) struct table_cell *live_cell(
 struct table_cell *gate_live_cell(struct keyspace *keyspace, const struct access *access,
                                   const struct key *key)
 {
-    snapshot_iterators_before_change(keyspace, key);
+    before_change(keyspace, key);
     return live_cell(keyspace, access, key, true);
 }
 
@@ -308,7 +333,6 @@ struct entry *keyspace_find_for_write(struct keyspace *keyspace, const struct ac
                                       const struct key *key)
 {
     struct entry *entry = keyspace_find_to_change(keyspace, access, key);
-    if (__builtin_expect(keyspace->iterators != NULL, 0) && entry != NULL)
-        snapshot_iterators_before_edit(keyspace, key);
+    if (entry != NULL) gate_before_edit(keyspace, key);
     return entry;
 }

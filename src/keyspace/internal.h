@@ -241,6 +241,8 @@ struct table_cell *gate_live_cell(struct keyspace *keyspace, const struct access
                                   const struct key *key);
 struct table_cell *gate_seen_cell(struct keyspace *keyspace, const struct access *access,
                                   const struct key *key);
+/* Warns snapshots and the observer that the key's value is about to be edited in place. */
+void gate_before_edit(struct keyspace *keyspace, const struct key *key);
 /* Everybody who must hear of it does: watchers, dirt, the observer, the list of changes. */
 void gate_tell(struct keyspace *keyspace, const struct access *access, const struct key *key,
                enum change_kind kind);

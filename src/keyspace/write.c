@@ -189,6 +189,28 @@ bool keyspace_rename(struct keyspace *keyspace, const struct access *access, con
     return true;
 }
 
+static struct entry *copy_entry(const struct entry *entry, struct bytes key, uint32_t clock)
+{
+    struct content content = entry_content(entry);
+    if (content.form == FORM_POINTER) content.pointer = value_copy(content.type, content.pointer);
+    return entry_create(NULL, key, &content, entry_expiry_inline(entry), clock);
+}
+
+struct entry *keyspace_copy_entry(const struct entry *entry)
+{
+    return copy_entry(entry, entry_key(entry), entry_clock_inline(entry));
+}
+
+void keyspace_free_copy(struct keyspace *keyspace, struct entry *copy)
+{
+    if (keyspace == NULL) {
+        entry_destroy(copy);
+        return;
+    }
+    gate_discard_value(keyspace, copy);
+    entry_free_shell(copy);
+}
+
 bool keyspace_copy(struct keyspace *keyspace, const struct access *access, const struct key *from,
                    const struct key *to)
 {
@@ -196,12 +218,8 @@ bool keyspace_copy(struct keyspace *keyspace, const struct access *access, const
     if (cell == NULL) return false;
     if (from->db == to->db && bytes_equal(from->bytes, to->bytes)) return true;
 
-    struct entry *entry = table_cell_entry(cell);
-    struct content content = entry_content(entry);
-    if (content.form == FORM_POINTER) content.pointer = value_copy(content.type, content.pointer);
-    struct entry *copy = entry_create(NULL, to->bytes, &content, entry_expiry_inline(entry),
-                                      gate_new_clock(keyspace, access->wall_ms));
-    put_entry(keyspace, access, to, copy);
+    uint32_t clock = gate_new_clock(keyspace, access->wall_ms);
+    put_entry(keyspace, access, to, copy_entry(table_cell_entry(cell), to->bytes, clock));
     return true;
 }
 

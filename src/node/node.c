@@ -78,6 +78,7 @@
 #include "node/search/rows_search.h"
 #include "node/search/graph_cache_file.h"
 #include "node/search/search.h"
+#include "node/search/writers.h"
 #include "node/sentinel/sentinel.h"
 #include "node/share/share.h"
 #include "node/snapshot/snapshots.h"
@@ -246,6 +247,7 @@ static void create_engine(struct node *node)
         .run_flush = indexes_run_flush,
         .refuses_type = module_types_is_refused,
         .output_room = limits_output_room,
+        .waits_for_indexing = writers_must_wait,
         .find_taker = relay_find_taker,
     };
     options_engine(node, &options.settings);

@@ -1,7 +1,7 @@
 /* The indexes of a keyspace, by name and alias, and the work that keeps them up to date.
  *
  * The gate marks a changed key as stale in each index that covers it. Stale keys, backfills and
- * tidying are worked off in slices, and a query first waits for what was due when it began. */
+ * tidying are worked off in slices, and a query begins when its index has no stale key. */
 #ifndef EIR_SEARCH_CATALOG_H
 #define EIR_SEARCH_CATALOG_H
 
@@ -54,6 +54,12 @@ bool catalog_has_work(const struct search_catalog *catalog, time_ms wall_ms);
 void catalog_work(struct search_catalog *catalog, time_ms wall_ms, int64_t *work);
 /* Dates the failures that follow. Milliseconds could not order those of several shards. */
 void catalog_set_failure_time(struct search_catalog *catalog, time_us wall_us);
+/* Sets the limit on the old values that are kept for queries. */
+void catalog_limit_old_values(struct search_catalog *catalog, size_t bytes_max);
+/* Between these two calls, only whole slots may be dropped, each from all databases. The indexes
+ * then learn of them together, so that each is visited once. */
+void catalog_begin_slot_drops(struct search_catalog *catalog);
+void catalog_end_slot_drops(struct search_catalog *catalog);
 /* While backfills are paused, queries of their indexes fail with an OOM error. */
 void catalog_pause_backfills(struct search_catalog *catalog, bool is_paused);
 
@@ -97,7 +103,7 @@ struct key_explanation {
     struct search_error error; /* KEY_FILTER_FAILED */
     bool is_paused;            /* KEY_NOT_YET_INDEXED: the backfill is */
 };
-/* A stale key is read first, so the answer is what a query would find. */
+/* A stale key counts as read, so the answer is what a query would find. */
 void catalog_explain_key(struct catalog_entry *entry, const struct key *key, time_ms wall_ms,
                          struct key_explanation *explanation);
 
@@ -106,18 +112,37 @@ void catalog_explain_key(struct catalog_entry *entry, const struct key *key, tim
 void *catalog_garbage_take(struct search_catalog *catalog);
 void catalog_garbage_destroy(void *garbage);
 
-/* ---- Figures ---- */
+/* ---- Indexes that are behind ----
+ *
+ * An index is behind while its backlog is too large, a query waits for it, or it gets dead entries
+ * faster than it is tidied. When that ends, it releases its writers. */
 
 /* How far all indexes together are behind the keys. Reading it takes constant time. */
 struct catalog_lag {
     uint64_t stale_count;
+    size_t new_bytes; /* the backlog of keys that have no document yet */
+    size_t behind_count;
+    uint64_t release_count; /* since the start */
     size_t backfill_count;
     bool is_paused;        /* see catalog_pause_backfills */
-    size_t bloated_count;  /* indexes of which more than a quarter is dead */
     size_t graph_count;    /* indexes whose graphs have work, now or once they are not held */
     size_t awaiting_count; /* queries that wait for a backfill */
 };
-struct catalog_lag catalog_lag(const struct search_catalog *catalog);
+const struct catalog_lag *catalog_lag(const struct search_catalog *catalog);
+
+/* It is called when the lag may have changed, also in the middle of a write. `written_id` is the
+ * index in which that write has made a key stale, or else 0. */
+typedef void (*catalog_listener)(void *context, uint64_t written_id);
+void catalog_listen(struct search_catalog *catalog, catalog_listener listener, void *context);
+
+/* Whether such an index is behind, and has not released its writers since `release_count` was
+ * `since`: the one with this id, or one that covers the key and has one of these types, each of
+ * which is a bit. */
+bool catalog_holds_key(const struct search_catalog *catalog, uint32_t db, struct bytes key,
+                       unsigned types, uint64_t since);
+bool catalog_holds_index(const struct search_catalog *catalog, uint64_t id, uint64_t since);
+
+/* ---- Figures ---- */
 
 struct catalog_stats {
     struct search_index_stats index;

@@ -503,6 +503,33 @@ const char *search_document_read_language(struct search_document *document,
     return document->language;
 }
 
+static void *copy_items(struct buffer *into, const void *items, size_t size)
+{
+    if (size == 0) return NULL;
+    buffer_reserve_towards(into, size, size);
+    buffer_append(into, bytes_of(items, size));
+    return into->data;
+}
+
+size_t search_document_copy(struct search_document *into, const struct search_document *from)
+{
+    *into = *from;
+    into->room = into->misfit_room = into->texts = (struct buffer){ 0 };
+    into->values = copy_items(&into->room, from->values, from->value_count * sizeof(*from->values));
+    into->misfits =
+        copy_items(&into->misfit_room, from->misfits, from->misfit_count * sizeof(*from->misfits));
+    size_t size = 0;
+    for (size_t i = 0; i < from->value_count; i++) size += from->values[i].text.size;
+    if (size > 0) buffer_reserve_towards(&into->texts, size, size);
+    for (size_t i = 0; i < from->value_count; i++) {
+        struct bytes text = from->values[i].text;
+        if (text.size == 0) continue;
+        into->values[i].text.data = into->texts.data + into->texts.size;
+        buffer_append(&into->texts, text);
+    }
+    return into->room.capacity + into->misfit_room.capacity + into->texts.capacity;
+}
+
 void search_document_fini(struct search_document *document)
 {
     buffer_fini(&document->room);

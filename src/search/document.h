@@ -57,6 +57,8 @@ enum document_result search_document_read_field(struct search_document *document
 const char *search_document_read_language(struct search_document *document,
                                           const struct search_definition *definition,
                                           const struct entry *entry, time_ms wall_ms);
+/* Makes `into` a document that owns copies of all values. Returns the bytes that those take. */
+size_t search_document_copy(struct search_document *into, const struct search_document *from);
 void search_document_fini(struct search_document *document);
 
 #endif

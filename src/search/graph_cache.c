@@ -29,7 +29,7 @@ struct cache_frame {
 
 /* An HNSW field. Its index may be gone by the next step, so it is named and not pointed to. */
 struct cached_field {
-    uint64_t generation; /* of what the index has derived */
+    uint64_t generation; /* of the index */
     size_t field;
     uint64_t owner;
     /* For the reader. */
@@ -52,7 +52,7 @@ static struct cached_field *add_field(struct cached_fields *fields,
     uint64_t owner = crc64(crc64(0, bytes_of(numbers, sizeof(numbers))), definition->name);
     fields->items = memory_realloc(fields->items, (fields->count + 1) * sizeof(*fields->items));
     fields->items[fields->count] =
-        (struct cached_field){ .generation = entry->derived->generation,
+        (struct cached_field){ .generation = entry->generation,
                                .field = field,
                                .owner = crc64(owner, definition->fields[field].name),
                                .options = definition->fields[field].vector };
@@ -63,14 +63,23 @@ static struct catalog_entry *find_entry(const struct search_catalog *catalog,
                                         const struct cached_field *field)
 {
     for (size_t i = 0; i < catalog->count; i++)
-        if (catalog->entries[i]->derived->generation == field->generation)
-            return catalog->entries[i];
+        if (catalog->entries[i]->generation == field->generation) return catalog->entries[i];
     return NULL;
 }
 
 static struct vector_store *store_of(const struct catalog_entry *entry, size_t field)
 {
-    return entry == NULL ? NULL : search_index_vectors(entry->derived->index, field);
+    if (entry == NULL || entry->derived == NULL) return NULL;
+    return search_index_vectors(entry->derived->index, field);
+}
+
+static bool wants_graph(const struct catalog_entry *entry, size_t field)
+{
+    const struct search_field *defined = &entry->definition->fields[field];
+    if (defined->type != FIELD_VECTOR || !defined->vector.is_hnsw) return false;
+    /* An index that has no key and no backfill has no use for one. */
+    if (entry->derived == NULL) return entry->backfill != NULL;
+    return vector_store_wants_graph(store_of(entry, field));
 }
 
 static uint64_t crc_of(const struct cache_frame *frame, struct bytes payload)
@@ -178,10 +187,9 @@ struct graph_cache_reader *graph_cache_reader_create(const struct search_catalog
     struct cached_fields fields = { 0 };
     for (size_t i = 0; i < catalog->count; i++) {
         const struct catalog_entry *entry = catalog->entries[i];
-        if (entry->derived->generation <= generation) continue;
+        if (entry->generation <= generation) continue;
         for (size_t field = 0; field < entry->definition->field_count; field++) {
-            const struct vector_store *store = store_of(entry, field);
-            if (store == NULL || !vector_store_wants_graph(store)) continue;
+            if (!wants_graph(entry, field)) continue;
             size_t slot_count_max = SLOTS_PER_VECTOR * vector_count_max(entry, field);
             if (slot_count_max >= catalog->graph_vectors_min)
                 add_field(&fields, entry, field)->slot_count_max = slot_count_max;
@@ -318,8 +326,9 @@ uint64_t graph_cache_deliver(struct graph_cache_reader *reader, struct search_ca
         struct cached_field *field = &reader->fields.items[i];
         if (field->graph == NULL || field == reader->current) continue;
         struct catalog_entry *entry = find_entry(catalog, field);
-        struct vector_store *store = store_of(entry, field->field);
-        if (store == NULL || !vector_store_wants_graph(store)) continue;
+        if (entry == NULL || !wants_graph(entry, field->field)) continue;
+        struct vector_store *store =
+            search_index_vectors(catalog_derive(entry)->index, field->field);
         node_count += graph_stats(field->graph).node_count;
         vector_store_set_graph(store, field->graph);
         field->graph = NULL;

@@ -450,3 +450,8 @@ bool highlighter_write(struct highlighter *highlighter, const struct search_fiel
         write_fragment(highlighter, field, text, whole, into);
     return highlighter->work > 0;
 }
+
+int64_t highlighter_work_done(const struct highlighter *highlighter)
+{
+    return highlighter == NULL ? 0 : SEARCH_HIGHLIGHT_WORK_MAX - highlighter->work;
+}

@@ -23,5 +23,7 @@ void highlighter_set_language(struct highlighter *highlighter, const char *name)
  * SEARCH_HIGHLIGHT_WORK_MAX on all its texts, and `into` is not complete. */
 bool highlighter_write(struct highlighter *highlighter, const struct search_field *field,
                        struct bytes text, struct buffer *into);
+/* How much of that it has spent. The highlighter may be NULL. */
+int64_t highlighter_work_done(const struct highlighter *highlighter);
 
 #endif

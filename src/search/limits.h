@@ -5,7 +5,7 @@
 
 #include "base/units.h"
 
-#define SEARCH_INDEXES_MAX     1000
+#define SEARCH_INDEXES_MAX     20000
 #define SEARCH_FIELDS_MAX      1024
 #define SEARCH_TEXT_FIELDS_MAX 128
 #define SEARCH_DIMENSION_MAX   32768
@@ -49,14 +49,12 @@
 #define SEARCH_MARK_SIZE_MAX 1024
 /* LIMIT's offset plus its count, KNN's k, and the tags of FT.TAGVALS. */
 #define SEARCH_ROWS_MAX 1000000
-/* The bytes of one reply with rows, and the values that it looks for. It is written in one step,
- * which has to end before the node's peers take it for dead. */
+/* The bytes of one reply with rows, and the values that it looks for. */
 #define SEARCH_REPLY_SIZE_MAX   (256 * MIB)
 #define SEARCH_REPLY_VALUES_MAX 2000000
 /* The text of FT.EXPLAIN, in which each word may repeat the names of many fields. */
 #define SEARCH_EXPLANATION_SIZE_MAX (4 * MIB)
-/* The work of HIGHLIGHT and SUMMARIZE for one reply, which is written in one step. It suffices for
- * half a million words. */
+/* The work of HIGHLIGHT and SUMMARIZE for one reply. It suffices for half a million words. */
 #define SEARCH_HIGHLIGHT_WORK_MAX 25000000
 
 /* The steps of one FT.AGGREGATE; the values that they load and compute; and their operands,
@@ -68,7 +66,8 @@
 #define SEARCH_ROW_WORK_MAX 20000000
 /* The bytes of all aggregations and cursors of a node. */
 #define SEARCH_AGGREGATIONS_SIZE_MAX (256 * MIB)
-#define SEARCH_CURSORS_MAX           1000
+#define SEARCH_CURSORS_MAX           4000
+#define SEARCH_USER_CURSORS_MAX      1000
 #define SEARCH_CURSOR_IDLE_MS_MAX    300000
 
 /* A field has a graph from so many vectors on. Fewer are scanned about as fast. */
@@ -86,6 +85,17 @@
 #define SEARCH_SMALL_SIZE_MAX    (64 * KIB)
 #define SEARCH_SCANS_SIZE_MAX    (32 * MIB)
 #define SEARCH_REQUESTS_SIZE_MAX (128 * MIB)
+
+/* The old values that are kept for all running queries (moment.h). */
+#define SEARCH_OLD_VALUES_SIZE_MAX (256 * MIB)
+/* Writers of an index wait while its stale keys have more bytes. A query may have to read them all
+ * first, which takes a few milliseconds. */
+#define SEARCH_BACKLOG_SIZE_MAX (256 * KIB)
+
+/* What several users of memory have taken together. */
+struct memory_quota {
+    size_t bytes, bytes_max;
+};
 
 /* Long work is done in slices. A function takes `int64_t *work`, subtracts what it has spent, and
  * returns soon after that has fallen to zero. A unit is about 10 ns. */

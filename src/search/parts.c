@@ -11,6 +11,8 @@
 #include <stdlib.h>
 
 #define NUMBER_SIZE ((size_t)8)
+/* Added to a part's kind, if the times of clauses follow its profile. */
+#define KIND_HAS_CLAUSES 256u
 
 uint64_t part_digest(const struct search_definition *definition)
 {
@@ -129,15 +131,30 @@ static void code_profile(struct part_codec *codec, struct query_profile *profile
         profile->stage_ns[i] = code_number(codec, profile->stage_ns[i]);
 }
 
+static void code_clauses(struct part_codec *codec, struct query_profile *profile)
+{
+    uint64_t count = code_number(codec, profile->clause_count);
+    for (uint64_t i = 0; i < count && !codec->is_broken; i++) {
+        const struct clause_time *clause = &profile->clauses[codec->into != NULL ? i : 0];
+        uint64_t time_ns = code_number(codec, clause->time_ns);
+        struct bytes text = code_text(codec, bytes_of(clause->text, clause->size));
+        if (codec->into == NULL) profile_add_clause(profile, text, time_ns);
+    }
+}
+
 static void code_part(struct part_codec *codec, struct query_part *part)
 {
-    uint64_t kind = code_number(codec, part->kind);
+    uint64_t kind =
+        code_number(codec, part->kind + (part->profile.clause_count > 0 ? KIND_HAS_CLAUSES : 0));
+    bool has_clauses = kind & KIND_HAS_CLAUSES;
+    kind &= ~(uint64_t)KIND_HAS_CLAUSES;
     codec->is_broken |= kind >= PART_KIND_COUNT;
     if (codec->is_broken) return;
     part->kind = (enum part_kind)kind;
     part->digest = code_number(codec, part->digest);
     part->moves = code_text(codec, part->moves);
     code_profile(codec, &part->profile);
+    if (has_clauses) code_clauses(codec, &part->profile);
     if (kind == PART_ROWS) {
         code_page(codec, &part->page);
         part->total = code_number(codec, part->total);
@@ -155,7 +172,8 @@ static void code_part(struct part_codec *codec, struct query_part *part)
 struct part_row {
     struct bytes key, text, body;
     double nearness, number;
-    bool is_descending; /* the same in all rows, since qsort passes no context */
+    uint32_t part, place; /* in that part */
+    bool is_descending;   /* the same in all rows, since qsort passes no context */
     bool is_repeated;
 };
 
@@ -267,13 +285,17 @@ static struct part_rows rows_create(size_t count)
     return (struct part_rows){ memory_alloc((count + 1) * sizeof(struct part_row)), count };
 }
 
-static struct part_rows rows_of(const struct query_part *part, const struct part_page *page)
+static struct part_rows rows_of(const struct query_part *parts, size_t index)
 {
+    const struct query_part *part = &parts[index];
+    const struct part_page *page = &parts[0].page;
     struct part_rows all = rows_create(part->row_count);
     struct part_codec codec = { .rest = part->rows }, bodies = { .rest = part->bodies };
     for (size_t i = 0; i < all.count; i++) {
         struct part_row *row = &all.rows[i];
-        *row = (struct part_row){ .is_descending = page->is_descending };
+        *row = (struct part_row){ .part = (uint32_t)index,
+                                  .place = (uint32_t)i,
+                                  .is_descending = page->is_descending };
         code_row(&codec, row);
         row->body = take(&bodies, row->body.size);
     }
@@ -315,6 +337,24 @@ static size_t drop_repeated(struct part_rows *all)
     return count - all->count;
 }
 
+static struct part_window *find_windows(const struct part_row *rows, size_t offset, size_t end,
+                                        size_t part_count)
+{
+    struct part_window *windows = memory_alloc_zero(part_count * sizeof(*windows));
+    for (size_t i = 0; i < end; i++) {
+        struct part_window *window = &windows[rows[i].part];
+        if (window->from == window->to) window->from = rows[i].place + (i < offset);
+        window->to = rows[i].place + 1;
+    }
+    return windows;
+}
+
+void merged_page_fini(struct merged_page *page)
+{
+    memory_free(page->bodies);
+    memory_free(page->windows);
+}
+
 void parts_merge_rows(const struct query_part *parts, size_t count, bool may_repeat,
                       struct merged_page *merged)
 {
@@ -326,7 +366,7 @@ void parts_merge_rows(const struct query_part *parts, size_t count, bool may_rep
     struct part_rows all = { 0 };
     for (size_t i = 0; i < count; i++) {
         total += parts[i].total;
-        all = merge_two(all, rows_of(&parts[i], page), page->ranks_twice ? by_nearness : by_value,
+        all = merge_two(all, rows_of(parts, i), page->ranks_twice ? by_nearness : by_value,
                         may_repeat ? UINT64_MAX : kept_max);
     }
     size_t repeated_count = may_repeat ? drop_repeated(&all) : 0;
@@ -338,6 +378,7 @@ void parts_merge_rows(const struct query_part *parts, size_t count, bool may_rep
     merged->count = end > page->offset ? end - page->offset : 0;
     merged->bodies = memory_alloc((merged->count + 1) * sizeof(*merged->bodies));
     for (size_t i = 0; i < merged->count; i++) merged->bodies[i] = all.rows[page->offset + i].body;
+    merged->windows = find_windows(all.rows, page->offset, end, count);
     memory_free(all.rows);
 }
 

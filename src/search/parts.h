@@ -3,15 +3,15 @@
  * A part says all that the merge needs, so the node that merges needs neither the index nor the
  * request. A row's bytes for the client are made by its shard, and are opaque here.
  *
- *     part  = kind digest moves:text profile [rows | info | aggregation | statistics:text]
- *     rows  = page count row... body...
- *     info  = record:text stats [time-of-last-failure]
- *     row   = key:text nearness number text body-size
- *     aggregation = record:text item...    (aggregate/collector.h)
+ *     part  = kind digest moves:text profile [clauses] [rows | info | aggregation |
+ * statistics:text] rows  = page count row... body... info  = record:text stats
+ * [time-of-last-failure] row   = key:text nearness number text body-size aggregation = record:text
+ * item...    (aggregate/collector.h)
  *
  * A number takes 8 bytes, the lowest first, and a text is its size and its bytes. A release that
  * changes the layout uses new kinds. A row that goes by a large integer has the nearest double as
- * its number, and the packed remainder (numeric.h) as its text. */
+ * its number, and the packed remainder (numeric.h) as its text. A row of FT.SEARCH whose body has
+ * the size 0 was sent without it. */
 #ifndef EIR_SEARCH_PARTS_H
 #define EIR_SEARCH_PARTS_H
 
@@ -35,6 +35,11 @@ struct part_page {
     bool is_descending;
     bool ranks_twice; /* the k nearest are wanted in another order */
     uint64_t width;   /* the values that a row has in a flat reply */
+};
+
+/* Some rows of a part, by their places in it. `to` is behind the last. */
+struct part_window {
+    uint64_t from, to;
 };
 
 /* All texts are borrowed. */
@@ -75,7 +80,10 @@ struct merged_page {
     uint64_t total;
     struct bytes *bodies; /* owned; the bytes are borrowed from the parts */
     size_t count;
+    /* Owned. For each part, where it has the page's rows; if it has none, where they would be. */
+    struct part_window *windows;
 };
+void merged_page_fini(struct merged_page *page);
 /* With `may_repeat`, a key may be in several parts, and its first row counts. The total then counts
  * a key twice unless both of its rows were sent. */
 void parts_merge_rows(const struct query_part *parts, size_t count, bool may_repeat,

@@ -1,4 +1,4 @@
-/* The prefixes of all indexes, sorted by database and text.
+/* The prefixes of a database's indexes, sorted by their texts.
  *
  * Whatever sorts between a prefix and a key that has it, begins with that prefix too. So all
  * prefixes of a key are among the ancestors of the last item that does not sort after the key. */
@@ -6,67 +6,101 @@
 
 #include "base/ensure.h"
 #include "base/memory.h"
-#include <stdlib.h>
 
-void prefixes_fini(struct prefixes *prefixes)
+static struct bytes text_of(const struct index_prefix *prefix)
 {
-    memory_free(prefixes->items);
-    *prefixes = (struct prefixes){ 0 };
+    return bytes_of(prefix->text, prefix->size);
 }
 
-void prefixes_add(struct prefixes *prefixes, uint32_t db, struct bytes text,
-                  struct catalog_entry *entry)
+static size_t count_not_after(const struct prefixes *prefixes, struct bytes text)
 {
-    if (prefixes->count == prefixes->capacity) {
-        prefixes->capacity = MAX(2 * prefixes->capacity, (size_t)4);
-        prefixes->items =
-            memory_realloc(prefixes->items, prefixes->capacity * sizeof(*prefixes->items));
-    }
-    prefixes->items[prefixes->count++] =
-        (struct index_prefix){ .db = db, .text = text, .entry = entry };
-    prefixes->is_sorted = false;
-}
-
-static int compare_with(const struct index_prefix *prefix, uint32_t db, struct bytes text)
-{
-    if (prefix->db != db) return prefix->db < db ? -1 : 1;
-    return bytes_compare(prefix->text, text);
-}
-
-static int compare(const void *first, const void *second)
-{
-    const struct index_prefix *other = second;
-    return compare_with(first, other->db, other->text);
-}
-
-static const struct index_prefix *climb(const struct index_prefix *prefix, uint32_t db,
-                                        struct bytes text)
-{
-    while (prefix != NULL && (prefix->db != db || !bytes_starts_with(text, prefix->text)))
-        prefix = prefix->parent;
-    return prefix;
-}
-
-void prefixes_sort(struct prefixes *prefixes)
-{
-    struct index_prefix *items = prefixes->items;
-    if (prefixes->count > 1) qsort(items, prefixes->count, sizeof(*items), compare);
-    for (size_t i = 0; i < prefixes->count; i++)
-        items[i].parent = i == 0 ? NULL : climb(&items[i - 1], items[i].db, items[i].text);
-    prefixes->is_sorted = true;
-}
-
-const struct index_prefix *prefixes_find(const struct prefixes *prefixes, uint32_t db,
-                                         struct bytes key)
-{
-    ensure(prefixes->is_sorted);
     size_t low = 0, high = prefixes->count;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        if (compare_with(&prefixes->items[middle], db, key) <= 0)
+        if (bytes_compare(text_of(prefixes->items[middle]), text) <= 0)
             low = middle + 1;
         else
             high = middle;
     }
-    return low == 0 ? NULL : climb(&prefixes->items[low - 1], db, key);
+    return low;
+}
+
+/* Returns the longest prefix of the text among the items before `end`. */
+static const struct index_prefix *climb(const struct prefixes *prefixes, size_t end,
+                                        struct bytes text)
+{
+    const struct index_prefix *prefix = end == 0 ? NULL : prefixes->items[end - 1];
+    while (prefix != NULL && !bytes_starts_with(text, text_of(prefix))) prefix = prefix->parent;
+    return prefix;
+}
+
+const struct index_prefix *prefixes_find(const struct prefixes *prefixes, struct bytes key)
+{
+    return climb(prefixes, count_not_after(prefixes, key), key);
+}
+
+/* Of the items behind the one at `at` that begin with it, those with one parent get another. */
+static void change_parents(struct prefixes *prefixes, size_t at, const struct index_prefix *before,
+                           const struct index_prefix *after)
+{
+    struct bytes text = text_of(prefixes->items[at]);
+    while (++at < prefixes->count && bytes_starts_with(text_of(prefixes->items[at]), text))
+        if (prefixes->items[at]->parent == before) prefixes->items[at]->parent = after;
+}
+
+static void add(struct prefixes *prefixes, struct bytes text, struct catalog_entry *entry)
+{
+    if (prefixes->count == prefixes->capacity) {
+        prefixes->capacity = MAX(2 * prefixes->capacity, (size_t)4);
+        prefixes->items = memory_realloc(prefixes->items, prefixes->capacity * sizeof(void *));
+    }
+    size_t at = count_not_after(prefixes, text);
+    struct index_prefix *prefix = memory_alloc(sizeof(*prefix) + text.size);
+    *prefix = (struct index_prefix){ entry, climb(prefixes, at, text), text.size };
+    if (text.size > 0) memcpy(prefix->text, text.data, text.size);
+    memmove(prefixes->items + at + 1, prefixes->items + at,
+            (prefixes->count++ - at) * sizeof(void *));
+    prefixes->items[at] = prefix;
+    change_parents(prefixes, at, prefix->parent, prefix);
+}
+
+static void remove_one(struct prefixes *prefixes, struct bytes text,
+                       const struct catalog_entry *entry)
+{
+    size_t at = count_not_after(prefixes, text);
+    do {
+        ensure(at > 0);
+    } while (prefixes->items[--at]->entry != entry);
+    struct index_prefix *prefix = prefixes->items[at];
+    ensure(bytes_equal(text_of(prefix), text));
+    change_parents(prefixes, at, prefix, prefix->parent);
+    memory_free(prefix);
+    memmove(prefixes->items + at, prefixes->items + at + 1,
+            (--prefixes->count - at) * sizeof(void *));
+    if (prefixes->count > 0) return;
+    memory_free(prefixes->items);
+    *prefixes = (struct prefixes){ 0 };
+}
+
+/* Whether a shorter prefix of the same index, or an equal and earlier one, covers all its keys. */
+static bool is_needless(const struct bytes *texts, size_t count, size_t at)
+{
+    for (size_t i = 0; i < count; i++)
+        if ((i < at || texts[i].size < texts[at].size) && bytes_starts_with(texts[at], texts[i]))
+            return true;
+    return false;
+}
+
+void prefixes_add(struct prefixes *prefixes, const struct bytes *texts, size_t count,
+                  struct catalog_entry *entry)
+{
+    for (size_t i = 0; i < count; i++)
+        if (!is_needless(texts, count, i)) add(prefixes, texts[i], entry);
+}
+
+void prefixes_remove(struct prefixes *prefixes, const struct bytes *texts, size_t count,
+                     const struct catalog_entry *entry)
+{
+    for (size_t i = 0; i < count; i++)
+        if (!is_needless(texts, count, i)) remove_one(prefixes, texts[i], entry);
 }

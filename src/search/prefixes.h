@@ -1,5 +1,5 @@
-/* The prefixes of all indexes, so that a write costs only as much as the indexes that cover its
- * key, and a binary search. */
+/* The prefixes of the indexes of one database, so that a write costs only as much as the indexes
+ * that cover its key, and a binary search. */
 #ifndef EIR_SEARCH_PREFIXES_H
 #define EIR_SEARCH_PREFIXES_H
 
@@ -8,27 +8,26 @@
 struct catalog_entry;
 
 struct index_prefix {
-    uint32_t db;
-    struct bytes text;           /* borrowed */
     struct catalog_entry *entry; /* borrowed */
     /* The nearest earlier prefix that this one begins with, or NULL. */
     const struct index_prefix *parent;
+    size_t size;
+    char text[];
 };
 
-/* All zero is empty. */
+/* All zero is empty, and so is one from which all have been removed. */
 struct prefixes {
-    struct index_prefix *items; /* owned */
+    struct index_prefix **items; /* owned, with the prefixes */
     size_t count, capacity;
-    bool is_sorted;
 };
 
-void prefixes_fini(struct prefixes *prefixes); /* it is empty afterwards */
-void prefixes_add(struct prefixes *prefixes, uint32_t db, struct bytes text,
+/* Both take all prefixes of one index. */
+void prefixes_add(struct prefixes *prefixes, const struct bytes *texts, size_t count,
                   struct catalog_entry *entry);
-/* Must follow the last prefixes_add. */
-void prefixes_sort(struct prefixes *prefixes);
-/* Returns the longest prefix of the key, or NULL. Its parents are all the others. */
-const struct index_prefix *prefixes_find(const struct prefixes *prefixes, uint32_t db,
-                                         struct bytes key);
+void prefixes_remove(struct prefixes *prefixes, const struct bytes *texts, size_t count,
+                     const struct catalog_entry *entry);
+/* Returns the longest prefix of the key, or NULL. Its parents are all the others, and no index is
+ * among them twice. */
+const struct index_prefix *prefixes_find(const struct prefixes *prefixes, struct bytes key);
 
 #endif

@@ -1,7 +1,8 @@
 /* One query from its arrival to its rows.
  *
  * The query itself reads the stale keys that it waits for, with its own budget. So it needs nobody
- * else in a transaction, and it pays only for its own index.
+ * else in a transaction, and it pays only for its own index. If one step does not suffice, the
+ * index's writers wait too, and whoever reads the last stale key begins all waiting queries.
  *
  * A query's memory does not count towards maxmemory, since no key should go for it. It has bounds
  * of its own instead (limits.h). */
@@ -15,8 +16,8 @@
 #include "search/index/term_counts.h"
 #include <stdio.h>
 
-/* Checking a rewritten row against the query takes about two microseconds. */
-#define ROUND_WORK 200
+/* A step takes at most so much of the extra work for keys that have become stale: about 2 ms. */
+#define EXTRA_WORK_MAX 200000
 /* A run that is measured reads the clock after so much matching or sorting: about 2 us. */
 #define MEASURED_WORK 200
 
@@ -26,12 +27,13 @@ struct search_run {
     const char *why_failed;
     struct search_request *request; /* owned */
     const uint8_t *slots;           /* borrowed */
-    bool awaits_backfill;
-    /* The run waits for the stale keys before this ticket, and for the fields that had expired at
-     * this time. Both are fixed at its first step after the backfill. */
+    bool is_counted;                /* as a query */
+    bool awaits_backfill, cannot_wait;
+    struct list_link waiting_link; /* in the entry's list, while it waits for stale keys */
     bool has_begun;
-    uint64_t ticket;
-    time_ms began_ms;
+    uint64_t attempt;
+    struct search_scope scope; /* once it has begun */
+    struct moment moment;      /* open while the run may read keys */
     /* At most one of these three is set. All are owned. */
     struct search_scan *scan;
     struct tag_walk *tags;
@@ -45,6 +47,8 @@ struct search_run {
     struct search_scan *second_scan;
     bool has_all_rows;             /* the aggregation needs no source any more */
     struct query_profile *profile; /* borrowed; NULL: the run is not measured */
+    struct query_probe probe;
+    struct clause_times *clause_times; /* owned; NULL without a profile or a request */
 
     size_t request_bytes, scan_bytes; /* its parts of the catalog's sums */
     size_t uncounted_bytes;           /* as told to memory_waits */
@@ -89,6 +93,25 @@ static void count_scan(struct search_run *run, int64_t before)
     set_scan_bytes(run, (size_t)MAX(bytes, 0));
 }
 
+static void keep_old_value(void *context, const struct key *key, const struct entry *stored)
+{
+    const struct index_prefix *prefix = catalog_find_prefix(context, key->db, key->bytes);
+    for (; prefix != NULL; prefix = prefix->parent) {
+        struct derived *derived = prefix->entry->derived;
+        if (derived == NULL || list_is_empty(&derived->old_values.moments)) continue;
+        if (!upkeep_takes_type(prefix->entry, entry_type(stored))) continue;
+        old_values_keep(&derived->old_values, key, stored);
+        memory_waits_now(MEMORY_INDEXES, &derived->old_value_bytes, derived->old_values.bytes);
+    }
+}
+
+/* The gate calls nobody before a change unless some moment is open. */
+static void count_moment(struct search_catalog *catalog, bool is_open)
+{
+    catalog->moment_count = is_open ? catalog->moment_count + 1 : catalog->moment_count - 1;
+    catalog->observer.before_change = catalog->moment_count > 0 ? keep_old_value : NULL;
+}
+
 static void end_scan(struct search_run *run)
 {
     row_source_destroy(run->source);
@@ -101,6 +124,10 @@ static void end_scan(struct search_run *run)
     run->scan = run->second_scan = NULL;
     run->tags = NULL;
     set_scan_bytes(run, 0);
+    if (moment_is_open(&run->moment)) {
+        moment_close(&run->moment);
+        count_moment(run->entry->catalog, false);
+    }
     upkeep_account(run->entry); /* the scan may have kept the index from being tidied */
 }
 
@@ -142,10 +169,18 @@ struct search_run *search_run_create(struct search_catalog *catalog, struct cata
     *run = (struct search_run){ .entry = entry, .request = request, .slots = slots };
     list_append(&entry->runs, &run->link);
     list_link_init(&run->large_link);
+    list_link_init(&run->waiting_link);
+    catalog_derive(entry);
     if (request != NULL) count_request(run);
-    entry->query_count += request != NULL;
-    catalog->query_count += request != NULL;
+    run->is_counted = request != NULL;
+    entry->query_count += run->is_counted;
+    catalog->query_count += run->is_counted;
     return run;
+}
+
+void search_run_forbid_waits(struct search_run *run)
+{
+    run->cannot_wait = true;
 }
 
 void search_run_list_tags(struct search_run *run, uint32_t field)
@@ -156,14 +191,20 @@ void search_run_list_tags(struct search_run *run, uint32_t field)
     run->tag_field = field;
 }
 
-/* The query itself will follow, so this run does not count as one. */
+void search_run_leave_uncounted(struct search_run *run)
+{
+    if (!run->is_counted) return;
+    run->is_counted = false;
+    run->entry->query_count--;
+    run->entry->catalog->query_count--;
+}
+
 bool search_run_count_terms(struct search_run *run)
 {
     ensure(!run->has_begun);
     if (run->request == NULL || !search_request_uses_statistics(run->request)) return false;
     run->counts_terms = true;
-    run->entry->query_count--;
-    run->entry->catalog->query_count--;
+    search_run_leave_uncounted(run);
     aggregation_destroy(run->aggregation);
     run->aggregation = NULL;
     return true;
@@ -184,7 +225,11 @@ void search_run_aggregate(struct search_run *run, struct aggregation *aggregatio
 
 void search_run_measure(struct search_run *run, struct query_profile *profile)
 {
-    run->profile = profile->ticks != NULL ? profile : NULL;
+    if (profile->ticks == NULL) return;
+    run->profile = profile;
+    if (run->request == NULL) return;
+    run->request->probe = &run->probe;
+    run->clause_times = clause_times_create();
 }
 
 static void set_awaiting(struct search_run *run, bool awaits_backfill)
@@ -197,10 +242,11 @@ static void set_awaiting(struct search_run *run, bool awaits_backfill)
 static void leave_entry(struct search_run *run)
 {
     set_awaiting(run, false);
+    list_remove(&run->waiting_link);
+    list_remove(&run->link);
     end_scan(run);
     run->entry->catalog->request_bytes -= run->request_bytes;
     list_remove(&run->large_link);
-    list_remove(&run->link);
     run->entry = NULL;
 }
 
@@ -213,25 +259,28 @@ void runs_abandon(struct catalog_entry *entry, const char *error)
     }
 }
 
+void runs_lose_slots(struct catalog_entry *entry, const uint8_t *slots)
+{
+    LIST_EACH(&entry->runs, struct search_run, run, link)
+    {
+        bool has_any = run->slots == NULL;
+        for (size_t i = 0; !has_any && i < SLOT_COUNT / 8; i++) has_any = run->slots[i] & slots[i];
+        if (has_any && moment_is_open(&run->moment)) discard_scan(run);
+    }
+}
+
 void search_run_destroy(struct search_run *run)
 {
     if (run == NULL) return;
     if (run->entry != NULL) leave_entry(run);
     aggregation_destroy(run->aggregation);
+    clause_times_destroy(run->clause_times);
     search_request_destroy(run->request);
     memory_waits_now(MEMORY_INDEXES, &run->uncounted_bytes, 0);
     memory_free(run);
 }
 
-/* The scan judges expiry by the time at which the run began. A key whose expiry has been extended
- * since then is stale, and its document may have the old one. */
-static struct search_scope scope_of(const struct search_run *run)
-{
-    return (struct search_scope){ .keyspace = run->entry->catalog->keyspace,
-                                  .db = run->entry->db,
-                                  .wall_ms = run->began_ms,
-                                  .slots = run->slots };
-}
+/* ---- The beginning ---- */
 
 static void begin_source(struct search_run *run)
 {
@@ -240,9 +289,8 @@ static void begin_source(struct search_run *run)
     int64_t before = memory_used_by_thread();
     run->source = row_source_create(&(struct source_options){ .aggregation = run->aggregation,
                                                               .index = run->entry->derived->index,
-                                                              .stale = &run->entry->derived->stale,
                                                               .request = request,
-                                                              .scope = scope_of(run),
+                                                              .scope = run->scope,
                                                               .nearest = run->scan });
     count_scan(run, before);
 }
@@ -254,32 +302,86 @@ static void begin_scan(struct search_run *run)
         begin_source(run);
         return;
     }
-    struct search_scope scope = scope_of(run);
+    const struct search_scope *scope = &run->scope;
     int64_t before = memory_used_by_thread();
     if (run->counts_terms)
         run->counts = term_counts_create(run->entry->derived->index, run->request);
     else if (run->lists_tags)
-        run->tags = tag_walk_create(run->entry->derived->index, run->tag_field, &scope);
+        run->tags = tag_walk_create(run->entry->derived->index, run->tag_field, scope);
     else
-        run->scan = search_scan_create(run->entry->derived->index, run->request, &scope);
+        run->scan = search_scan_create(run->entry->derived->index, run->request, scope);
     if (is_hybrid)
         run->second_scan =
-            search_scan_create(run->entry->derived->index, run->request->second, &scope);
+            search_scan_create(run->entry->derived->index, run->request->second, scope);
     count_scan(run, before);
 }
 
-/* This takes one step whatever the budget, since a write in between would undo it. */
-static bool rows_hold(struct search_run *run, time_ms wall_ms, int64_t *work)
+static bool reads_keys(const struct search_run *run)
 {
-    for (size_t i = 0; i < search_scan_held_count(run->scan); i++)
-        upkeep_refresh(run->entry, search_scan_row_at(run->scan, i).key, wall_ms, work);
-    int64_t before = memory_used_by_thread();
-    bool do_hold = search_scan_rows_hold(run->scan, wall_ms);
-    count_scan(run, before);
-    /* Rounds follow each other for as long as rows give way, and others must get their turn. */
-    if (!do_hold) *work -= ROUND_WORK * (int64_t)(1 + search_scan_held_count(run->scan));
-    return do_hold;
+    const struct search_request *request = run->request;
+    if (run->counts_terms || run->lists_tags) return false;
+    if (request->order == ORDER_BY_FIELD &&
+        run->entry->definition->fields[request->order_index].type != FIELD_NUMERIC)
+        return true;
+    if (run->aggregation != NULL) return row_source_reads_keys(run->aggregation);
+    return request->limit > 0 && (request->has_content || request->has_sort_keys);
 }
+
+static void begin(struct search_run *run, time_ms wall_ms)
+{
+    struct catalog_entry *entry = run->entry;
+    struct search_catalog *catalog = entry->catalog;
+    ensure(!run->has_begun);
+    run->has_begun = true;
+    run->attempt++;
+    if (run->request == NULL) return;
+    run->scope = (struct search_scope){ catalog->keyspace, entry->db, wall_ms, run->slots };
+    if (reads_keys(run)) {
+        moment_open(&run->moment, &entry->derived->old_values);
+        count_moment(catalog, true);
+        run->scope.moment = &run->moment;
+    }
+    begin_scan(run);
+    (void)TEST_HOOK(catalog->on_moment != NULL &&
+                    catalog->on_moment(catalog->moment_context, wall_ms));
+}
+
+void runs_begin_waiting(struct catalog_entry *entry, time_ms wall_ms)
+{
+    entry->extra_work = 0;
+    if (list_is_empty(&entry->waiting_runs)) return;
+    LIST_EACH(&entry->waiting_runs, struct search_run, run, waiting_link)
+    {
+        list_remove(&run->waiting_link);
+        begin(run, wall_ms);
+    }
+    upkeep_account(entry);
+}
+
+/* A replica's stream does not wait as clients do. So that it cannot keep ahead of the queries for
+ * ever, those get extra work for what it has brought. True: the run has begun. */
+static bool try_to_begin(struct search_run *run, time_ms wall_ms, int64_t *work)
+{
+    struct catalog_entry *entry = run->entry;
+    int64_t extra = run->cannot_wait ? 0 : MIN(entry->extra_work, EXTRA_WORK_MAX);
+    entry->extra_work -= extra;
+    bool is_level = TEST_HOOK(entry->catalog->skips_stale_keys) ||
+                    upkeep_catch_up(entry, wall_ms, &extra) ||
+                    upkeep_catch_up(entry, wall_ms, work);
+    bool has_waiting = !list_is_empty(&entry->waiting_runs);
+    if (run->cannot_wait || (is_level && !has_waiting)) {
+        if (is_level) begin(run, wall_ms);
+        return is_level;
+    }
+    if (!list_link_is_in(&run->waiting_link)) list_append(&entry->waiting_runs, &run->waiting_link);
+    if (is_level)
+        runs_begin_waiting(entry, wall_ms);
+    else
+        upkeep_account(entry);
+    return is_level;
+}
+
+/* ---- Steps ---- */
 
 static enum run_state state_of(enum scan_state state)
 {
@@ -316,6 +418,7 @@ static enum run_state step_source(struct search_run *run, int64_t *work, struct 
     int64_t before = memory_used_by_thread() - (int64_t)space->bytes;
     enum scan_state state = row_source_step(run->source, work, error);
     count_scan(run, before + (int64_t)space->bytes);
+    if (run->moment.has_missed && state != SCAN_FAILED) return RUN_MORE;
     if (state != SCAN_DONE) return state_of(state);
     if (run->second_scan != NULL) {
         begin_second_scan(run);
@@ -328,21 +431,16 @@ static enum run_state step_source(struct search_run *run, int64_t *work, struct 
     return RUN_MORE;
 }
 
-static enum run_state step_scan(struct search_run *run, time_ms wall_ms, int64_t *work,
-                                struct search_error *error)
+static enum run_state step_scan(struct search_run *run, int64_t *work, struct search_error *error)
 {
     if (run->tags != NULL || run->counts != NULL) return step_terms(run, work, error);
     if (run->source != NULL) return step_source(run, work, error);
-    while (*work > 0) {
-        int64_t before = memory_used_by_thread();
-        enum scan_state state = search_scan_step(run->scan, work, error);
-        count_scan(run, before);
-        if (state == SCAN_FAILED) return RUN_FAILED;
-        if (state != SCAN_DONE || !rows_hold(run, wall_ms, work)) continue;
-        if (run->aggregation == NULL) return RUN_DONE;
-        begin_source(run);
-        break;
-    }
+    int64_t before = memory_used_by_thread();
+    enum scan_state state = search_scan_step(run->scan, work, error);
+    count_scan(run, before);
+    if (run->moment.has_missed) return RUN_MORE;
+    if (state != SCAN_DONE || run->aggregation == NULL) return state_of(state);
+    begin_source(run);
     return RUN_MORE;
 }
 
@@ -357,45 +455,46 @@ static enum run_state advance(struct search_run *run, time_ms wall_ms, int64_t *
 {
     struct catalog_entry *entry = run->entry;
     if (run->has_all_rows) return state_of(aggregation_finish(run->aggregation, work, error));
-    if (run->scan != NULL || run->tags != NULL || run->counts != NULL || run->source != NULL)
-        return step_scan(run, wall_ms, work, error);
-
-    if (run->request != NULL && upkeep_is_paused(entry)) return fail(error, error_index_paused);
-    set_awaiting(run, entry->backfill.is_running);
-    if (run->awaits_backfill) return RUN_WAITS;
     if (!run->has_begun) {
-        run->has_begun = true;
-        run->ticket = entry->derived->stale.next_ticket;
-        if (TEST_HOOK(entry->catalog->skips_stale_keys)) run->ticket = 0;
-        run->began_ms = wall_ms;
+        if (run->request != NULL && backfill_is_paused(entry))
+            return fail(error, error_index_paused);
+        set_awaiting(run, entry->backfill != NULL);
+        if (run->awaits_backfill) return RUN_WAITS;
+        if (!try_to_begin(run, wall_ms, work)) return RUN_MORE;
     }
-    if (!upkeep_catch_up(entry, run->ticket, run->began_ms, wall_ms, work)) return RUN_MORE;
-    if (run->request == NULL) return RUN_DONE;
-    begin_scan(run);
-    return step_scan(run, wall_ms, work, error);
+    return run->request == NULL ? RUN_DONE : step_scan(run, work, error);
 }
 
-static enum query_stage stage_of(const struct search_run *run)
-{
-    if (run->has_all_rows) return STAGE_SORTING;
-    if (run->source != NULL) return STAGE_MATCHING;
-    return run->scan == NULL ? STAGE_INDEXING : STAGE_MATCHING;
-}
-
-/* A step may pass into the next stage, so it is kept short, and its time goes to the stage in which
- * it began. The short stages before matching get the smallest steps that there are. */
+/* A step may pass from one stage or clause into the next, so it is kept short. The first ones are
+ * the shortest that there are, or a small query would seem to have had no plan. */
 static enum run_state advance_measured(struct search_run *run, time_ms wall_ms, int64_t *work,
                                        struct search_error *error)
 {
-    enum query_stage stage = stage_of(run);
-    int64_t portion = MIN(*work, stage < STAGE_MATCHING ? 1 : MEASURED_WORK);
+    int64_t portion = MIN(*work, run->has_begun ? MEASURED_WORK : 1);
+    if (!run->has_begun) probe_enter(&run->probe, STAGE_INDEXING, NULL);
+    if (run->has_all_rows) probe_enter(&run->probe, STAGE_SORTING, NULL);
     *work -= portion;
     enum run_state state = advance(run, wall_ms, &portion, error);
     *work += portion;
-    profile_charge(run->profile, stage);
-    if (state == RUN_DONE && run->scan != NULL)
-        run->profile->match_count = search_scan_total(run->scan);
+    uint64_t time_ns = profile_charge(run->profile, run->probe.stage);
+    if (run->clause_times == NULL || state == RUN_FAILED) return state;
+    bool is_in_knn =
+        run->request->has_knn && run->source == NULL && run->probe.stage == STAGE_MATCHING;
+    if (run->probe.clause != NULL || is_in_knn)
+        clause_times_add(run->clause_times, run->probe.clause, time_ns);
+    if (state != RUN_DONE) return state;
+    probe_enter(&run->probe, STAGE_SORTING, NULL);
+    if (run->scan != NULL) run->profile->match_count = search_scan_total(run->scan);
+    clause_times_report(run->clause_times, run->entry->definition, run->request, run->profile);
     return state;
+}
+
+/* The second attempt has even large values kept for it. */
+static void begin_anew(struct search_run *run)
+{
+    discard_scan(run);
+    if (run->moment.needs_large) run->why_failed = error_old_values_gone;
+    run->moment = (struct moment){ .needs_large = true };
 }
 
 /* While the scans have too much memory, only the first large one goes on. One that becomes large
@@ -403,18 +502,32 @@ static enum run_state advance_measured(struct search_run *run, time_ms wall_ms, 
 enum run_state search_run_step(struct search_run *run, time_ms wall_ms, int64_t *work,
                                struct search_error *error)
 {
+    if (run->moment.has_missed && run->why_failed == NULL) begin_anew(run);
     if (run->why_failed != NULL) return fail(error, run->why_failed);
     struct search_catalog *catalog = run->entry->catalog;
     if (run->awaits_memory && is_behind_another(run)) pass_stalled_run(run);
     run->last_step = ++catalog->step_count;
-    /* A run without a budget cannot wait, and its memory is free before another has a step. */
-    bool is_full = catalog->scan_bytes > SEARCH_SCANS_SIZE_MAX && *work < SEARCH_ANY_WORK / 2;
+    /* The memory of a run that cannot wait is free before another has a step. */
+    bool is_full = catalog->scan_bytes > SEARCH_SCANS_SIZE_MAX && !run->cannot_wait;
     run->awaits_memory = is_full && is_behind_another(run);
     if (run->awaits_memory) return RUN_WAITS;
     enum run_state state =
         (run->profile != NULL ? advance_measured : advance)(run, wall_ms, work, error);
     if (state == RUN_MORE && is_full && is_behind_another(run)) discard_scan(run);
     return state;
+}
+
+/* ---- The outcome ---- */
+
+uint64_t search_run_attempt(const struct search_run *run)
+{
+    return run->attempt;
+}
+
+const struct search_scope *search_run_scope(const struct search_run *run)
+{
+    ensure(run->has_begun);
+    return &run->scope;
 }
 
 const struct search_scan *search_run_scan(const struct search_run *run)

@@ -1,5 +1,5 @@
-/* One query from its arrival to its rows: it waits for a backfill and for the keys that were stale
- * when it began, scans, and checks its rows against the keys. */
+/* One query from its arrival to its rows: it waits until its index has no stale key, and then
+ * reads documents and keys as they were at that moment, which lies between two commands. */
 #ifndef EIR_SEARCH_RUN_H
 #define EIR_SEARCH_RUN_H
 
@@ -16,6 +16,9 @@ struct search_run;
 struct search_run *search_run_create(struct search_catalog *catalog, struct catalog_entry *entry,
                                      struct search_request *request, const uint8_t *slots);
 void search_run_destroy(struct search_run *run); /* at any time; NULL is allowed */
+/* For a run in a transaction or script, before its first step. It waits for no other run, and its
+ * moment is no other's. */
+void search_run_forbid_waits(struct search_run *run);
 /* Both may be called before the first step. The first makes a run with a request list the tags of
  * a field, in place of its scan. The second has the steps measured, and borrows the profile. */
 void search_run_list_tags(struct search_run *run, uint32_t field);
@@ -26,11 +29,13 @@ void search_run_aggregate(struct search_run *run, struct aggregation *aggregatio
  * only count this shard's, and returns true. The second gives it the sums over all shards. */
 bool search_run_count_terms(struct search_run *run);
 void search_run_set_statistics(struct search_run *run, struct bytes statistics);
+/* A query counts once on each shard, however many rounds it takes. */
+void search_run_leave_uncounted(struct search_run *run);
 
 enum run_state {
     RUN_MORE,
     /* For a backfill, which catalog_work has to finish. A run with a request may also wait for the
-     * memory of others, unless it is given SEARCH_ANY_WORK. */
+     * memory of others. */
     RUN_WAITS,
     RUN_DONE,
     RUN_FAILED, /* `error` says why: a limit, or the index was dropped or altered meanwhile */
@@ -38,8 +43,12 @@ enum run_state {
 enum run_state search_run_step(struct search_run *run, time_ms wall_ms, int64_t *work,
                                struct search_error *error);
 
-/* After RUN_DONE, and until the next write: each row's key exists, and matches the query. */
+/* The outcome is borrowed from a step that has returned RUN_DONE until the next write. The run may
+ * then be stepped again. If its count of attempts is the same afterwards, so is its outcome. */
+uint64_t search_run_attempt(const struct search_run *run);
 const struct search_scan *search_run_scan(const struct search_run *run);
+/* For search_scope_find. If that returns NULL, the next step begins another attempt, or fails. */
+const struct search_scope *search_run_scope(const struct search_run *run);
 const struct tag_walk *search_run_tags(const struct search_run *run);
 struct bytes search_run_statistics(const struct search_run *run); /* empty unless it has counted */
 /* Both return NULL if the run has none. After the second, the run may only be destroyed. */

@@ -12,8 +12,7 @@ static struct bytes key_of(const void *entry)
 
 void stale_init(struct stale_keys *keys, const struct hash_key *hash_key)
 {
-    *keys = (struct stale_keys){ .rules = { .key_of = key_of, .hash_key = *hash_key },
-                                 .next_ticket = TICKET_FIRST + 1 };
+    *keys = (struct stale_keys){ .rules = { .key_of = key_of, .hash_key = *hash_key } };
     list_init(&keys->queue);
     heap_init(&keys->timers);
 }
@@ -54,19 +53,30 @@ static struct stale_key *insert(struct stale_keys *keys, const struct key *key)
     return stale;
 }
 
-void stale_add(struct stale_keys *keys, const struct key *key, bool is_first)
+static void set_weight(struct stale_keys *keys, struct stale_key *key, size_t weight)
+{
+    keys->queued_weight += weight - key->weight;
+    if (key->is_new) keys->new_weight += weight - key->weight;
+    key->weight = weight;
+}
+
+void stale_add(struct stale_keys *keys, const struct key *key, size_t weight, bool is_new)
 {
     struct stale_key *stale = stale_find(keys, key);
-    if (stale == NULL) {
-        stale = insert(keys, key);
-    } else {
-        if (list_link_is_in(&stale->link)) return;
-        is_first |= stale->timer.due_ms <= keys->awaited_ms;
+    if (stale == NULL) stale = insert(keys, key);
+    if (!list_link_is_in(&stale->link)) {
         heap_remove(&keys->timers, &stale->timer);
+        list_append(&keys->queue, &stale->link);
+        keys->queued_count++;
+        stale->is_new = is_new;
     }
-    stale->ticket = is_first ? TICKET_FIRST : keys->next_ticket++;
-    (is_first ? list_prepend : list_append)(&keys->queue, &stale->link);
-    keys->queued_count++;
+    set_weight(keys, stale, MAX(weight, stale->weight));
+}
+
+void stale_add_timer(struct stale_keys *keys, const struct key *key, time_ms due_ms)
+{
+    ensure(due_ms != TIME_NEVER);
+    heap_set(&keys->timers, &insert(keys, key)->timer, due_ms);
 }
 
 void stale_put_off(struct stale_keys *keys, struct stale_key *key, time_ms due_ms)
@@ -74,6 +84,7 @@ void stale_put_off(struct stale_keys *keys, struct stale_key *key, time_ms due_m
     if (list_link_is_in(&key->link)) {
         list_remove(&key->link);
         keys->queued_count--;
+        set_weight(keys, key, 0);
     }
     heap_set(&keys->timers, &key->timer, due_ms);
     if (due_ms != TIME_NEVER) return;
@@ -84,14 +95,9 @@ void stale_put_off(struct stale_keys *keys, struct stale_key *key, time_ms due_m
     release(keys, key);
 }
 
-struct stale_key *stale_peek_before(const struct stale_keys *keys, uint64_t ticket)
+struct stale_key *stale_peek(const struct stale_keys *keys, time_ms wall_ms)
 {
-    struct stale_key *key = LIST_FIRST(&keys->queue, struct stale_key, link);
-    return key != NULL && key->ticket < ticket ? key : NULL;
-}
-
-struct stale_key *stale_peek_due(const struct stale_keys *keys, time_ms wall_ms)
-{
+    if (!list_is_empty(&keys->queue)) return LIST_FIRST(&keys->queue, struct stale_key, link);
     if (heap_due_ms(&keys->timers) > wall_ms) return NULL;
     return CONTAINER_OF(heap_peek(&keys->timers), struct stale_key, timer);
 }

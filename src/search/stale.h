@@ -7,16 +7,12 @@
 #include "base/list.h"
 #include "keyspace/keyspace.h"
 
-/* The ticket of a key that is read before all others. */
-#define TICKET_FIRST 0
-
 struct stale_key {
     struct list_link link;  /* in the queue, if the key has changed */
     struct heap_node timer; /* in the heap, if it has not */
-    /* Tickets rise along the queue. A key that changes again keeps its ticket, so that a query can
-     * wait for the keys before it, however many writes follow. */
-    uint64_t ticket;
     uint64_t hash;
+    size_t weight; /* in the queue: about the bytes that have to be indexed */
+    bool is_new;   /* in the queue: the key had no document that its new one would replace */
     uint32_t slot;
     uint32_t size;
     char bytes[];
@@ -28,27 +24,23 @@ struct stale_keys {
     struct list queue;
     struct heap timers;
     uint64_t queued_count;
-    uint64_t next_ticket;
-    /* A query may be waiting for the keys that were due by then. If one of those changes, it goes
-     * to the front of the queue, since that query does not wait for new tickets. */
-    time_ms awaited_ms;
-    size_t bytes; /* of the entries */
+    size_t queued_weight, new_weight; /* the second is a part of the first */
+    size_t bytes;                     /* of the entries */
 };
 
 /* Keys must have been hashed with `hash_key`. */
 void stale_init(struct stale_keys *keys, const struct hash_key *hash_key);
 void stale_fini(struct stale_keys *keys);
 
-/* Queues the key, at the front if `is_first`. A key that is queued already stays where it is. */
-void stale_add(struct stale_keys *keys, const struct key *key, bool is_first);
+/* Queues the key. One that is queued already stays where it is, and keeps the greater weight. */
+void stale_add(struct stale_keys *keys, const struct key *key, size_t weight, bool is_new);
+/* Adds a key that is not there, to be read at `due_ms`. */
+void stale_add_timer(struct stale_keys *keys, const struct key *key, time_ms due_ms);
 struct stale_key *stale_find(const struct stale_keys *keys, const struct key *key);
 /* Takes the key out of the queue until `due_ms`. With TIME_NEVER it is freed. */
 void stale_put_off(struct stale_keys *keys, struct stale_key *key, time_ms due_ms);
-
-/* The first key of the queue if its ticket is below `ticket`, or else NULL. */
-struct stale_key *stale_peek_before(const struct stale_keys *keys, uint64_t ticket);
-/* A key whose time has come, or NULL. */
-struct stale_key *stale_peek_due(const struct stale_keys *keys, time_ms wall_ms);
+/* The first key of the queue, or else one whose time has come, or else NULL. */
+struct stale_key *stale_peek(const struct stale_keys *keys, time_ms wall_ms);
 
 static inline bool stale_key_is_due(const struct stale_key *key, time_ms wall_ms)
 {

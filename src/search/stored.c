@@ -185,13 +185,8 @@ static struct catalog_entry *define(struct search_catalog *catalog,
 
 static void remove_aliases(struct search_catalog *catalog, const struct catalog_entry *entry)
 {
-    while (catalog_alias_count(entry) > 0) {
-        /* The text of the alias goes with the alias. */
-        struct bytes alias = catalog_alias_at(entry, catalog_alias_count(entry) - 1);
-        char *copy = bytes_copy_text(alias);
-        catalog_set_alias(catalog, catalog_db(entry), bytes_of(copy, alias.size), NULL);
-        memory_free(copy);
-    }
+    for (size_t i = catalog_alias_count(entry); i-- > 0;)
+        catalog_set_alias(catalog, catalog_db(entry), catalog_alias_at(entry, i), NULL);
 }
 
 static bool apply(struct search_catalog *catalog, const struct keyspace *keyspace,

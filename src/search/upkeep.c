@@ -1,20 +1,14 @@
-/* The work that keeps indexes true to the keys: reading stale keys, backfills, tidying, and graphs.
- *
- * A document enters an index in one way only: its key is stale, and is read. A backfill merely
- * makes keys stale, a few at a time. */
+/* The work that keeps indexes true to the keys, and the account of how far each is behind. */
 #include "base/ensure.h"
 #include "base/memory.h"
-#include "keyspace/hidden.h"
 #include "search/catalog_internal.h"
+#include "types/hash.h"
+#include "types/json/document.h"
 
-/* An index yields to the next one after so much work, which is about 10 microseconds. */
-#define TURN_WORK 1000
-/* The work of looking at one key, beside that of indexing it: a cache miss or two. */
-#define KEY_WORK 10
-/* A step of a backfill, or of catalog_scan_keys, visits about so many keys. */
-#define STEP_KEYS 16
-/* A database of so many keys is made stale at once, so that no query waits for its backfill. */
-#define SMALL_DATABASE_KEYS 256
+/* A key takes as long to index as so many bytes of its text. */
+#define KEY_WEIGHT 128
+/* What waiting queries get for each byte that is added to the backlog. */
+#define WORK_PER_BYTE 4
 /* Fewer dead bytes are not worth a writer's wait, whatever their share. */
 #define BLOAT_BYTES_MIN (4 * MIB)
 /* While keys are stale, the graphs get only one in so many turns. Queries wait for those keys. */
@@ -24,14 +18,33 @@
 
 /* ---- Accounts ---- */
 
-static void set_lag(struct catalog_entry *entry, struct catalog_lag lag)
+const struct catalog_lag *catalog_lag(const struct search_catalog *catalog)
 {
-    struct catalog_lag *sum = &entry->catalog->lag;
+    return &catalog->lag;
+}
+
+void catalog_listen(struct search_catalog *catalog, catalog_listener listener, void *context)
+{
+    catalog->listener = listener;
+    catalog->listener_context = context;
+}
+
+static void set_lag(struct catalog_entry *entry, struct entry_lag lag, bool is_written)
+{
+    struct search_catalog *catalog = entry->catalog;
+    struct catalog_lag *sum = &catalog->lag;
     sum->stale_count = sum->stale_count - entry->lag.stale_count + lag.stale_count;
-    sum->backfill_count = sum->backfill_count - entry->lag.backfill_count + lag.backfill_count;
-    sum->bloated_count = sum->bloated_count - entry->lag.bloated_count + lag.bloated_count;
-    sum->graph_count = sum->graph_count - entry->lag.graph_count + lag.graph_count;
+    sum->new_bytes = sum->new_bytes - entry->lag.new_bytes + lag.new_bytes;
+    sum->behind_count = sum->behind_count - entry->lag.is_behind + lag.is_behind;
+    sum->graph_count = sum->graph_count - entry->lag.has_graph_work + lag.has_graph_work;
+    if (lag.is_behind && !entry->lag.is_behind) list_append(&catalog->behind, &entry->behind_link);
+    if (!lag.is_behind && entry->lag.is_behind) {
+        list_remove(&entry->behind_link);
+        entry->released_at = ++sum->release_count;
+    }
     entry->lag = lag;
+    if (catalog->listener != NULL)
+        catalog->listener(catalog->listener_context, is_written ? entry->id : 0);
 }
 
 static void set_busy(struct catalog_entry *entry, bool is_busy)
@@ -42,28 +55,58 @@ static void set_busy(struct catalog_entry *entry, bool is_busy)
         list_append(&entry->catalog->busy, &entry->busy_link);
 }
 
-bool upkeep_is_paused(const struct catalog_entry *entry)
+void upkeep_set_owed(struct catalog_entry *entry, uint64_t count)
 {
-    return entry->backfill.is_running && entry->catalog->lag.is_paused;
+    if (entry->backfill == NULL) return;
+    entry->backfill->owing_count -= entry->owed_count > 0;
+    entry->backfill->owing_count += count > 0;
+    entry->owed_count = count;
 }
 
-static bool may_backfill(const struct catalog_entry *entry)
+static uint64_t stale_count_of(const struct derived *derived)
 {
-    return entry->backfill.is_running && !upkeep_is_paused(entry);
+    return derived->stale.queued_count + search_index_is_writing(derived->index);
+}
+
+static size_t backlog_of(const struct derived *derived)
+{
+    return derived->stale.queued_weight + search_index_writing_size(derived->index);
 }
 
 static struct graph_policy policy_of(const struct catalog_entry *entry)
 {
     return (struct graph_policy){ .vectors_min = entry->catalog->graph_vectors_min,
                                   .may_grow = entry->catalog->graph_mode != GRAPHS_SHRINK,
-                                  .has_all_vectors = entry->derived->stale.queued_count == 0 };
+                                  .has_all_vectors = stale_count_of(entry->derived) == 0 };
 }
 
 /* A graph waits for the backfill, as queries do. One from a file needs all its vectors too. */
 static bool may_build_graphs(const struct catalog_entry *entry)
 {
-    return entry->lag.graph_count > 0 && !entry->backfill.is_running &&
+    return entry->lag.has_graph_work && entry->backfill == NULL &&
            entry->catalog->graph_mode != GRAPHS_HOLD;
+}
+
+/* Once a quarter of an index is dead, it may grow no further, so writers go at the pace of tidying.
+ * No writer waits for a graph's dead nodes, since new ones take their places. */
+static bool outgrows_tidying(struct derived *derived, const struct search_index_stats *stats,
+                             bool is_untidy)
+{
+    size_t bytes = stats->bytes - stats->graphs.bytes;
+    size_t dead_bytes = stats->dead_bytes - stats->graphs.dead_bytes;
+    if (!is_untidy || dead_bytes <= MAX(bytes / 4, (size_t)BLOAT_BYTES_MIN))
+        derived->bloated_bytes = 0;
+    else if (derived->bloated_bytes == 0)
+        derived->bloated_bytes = bytes;
+    return derived->bloated_bytes > 0 && bytes > derived->bloated_bytes + SEARCH_BACKLOG_SIZE_MAX;
+}
+
+/* Whether the entry's `derived` holds nothing. A graph from a file comes before its documents. */
+static bool is_unused(const struct catalog_entry *entry)
+{
+    const struct derived *derived = entry->derived;
+    return search_index_is_empty(derived->index) && list_is_empty(&entry->runs) &&
+           entry->backfill == NULL && derived->stale.bytes + derived->old_values.bytes == 0;
 }
 
 /* No dead byte counts towards maxmemory. If those beyond a quarter did, eviction would go on taking
@@ -71,45 +114,159 @@ static bool may_build_graphs(const struct catalog_entry *entry)
 void upkeep_account(struct catalog_entry *entry)
 {
     struct derived *derived = entry->derived;
+    if (derived == NULL) {
+        set_lag(entry, (struct entry_lag){ 0 }, false);
+        set_busy(entry, false);
+        heap_remove(&entry->catalog->timers, &entry->timer);
+        return;
+    }
     struct search_index_stats stats;
     search_index_stats_read(derived->index, &stats);
     memory_waits_now(MEMORY_INDEXES, &derived->uncounted_bytes, stats.dead_bytes);
+    memory_waits_now(MEMORY_INDEXES, &derived->old_value_bytes, derived->old_values.bytes);
+    if (entry->owed_count > derived->stale.queued_count)
+        upkeep_set_owed(entry, derived->stale.queued_count);
 
     bool is_untidy = search_index_is_untidy(derived->index);
-    /* No writer waits for a graph's dead nodes, since new ones take their places. */
-    size_t bloat_max = MAX((stats.bytes - stats.graphs.bytes) / 4, (size_t)BLOAT_BYTES_MIN);
-    bool is_bloated = is_untidy && stats.dead_bytes - stats.graphs.dead_bytes > bloat_max;
-    bool has_graph_work = search_index_has_graph_work(derived->index, policy_of(entry));
-    set_lag(entry, (struct catalog_lag){ .stale_count = derived->stale.queued_count,
-                                         .backfill_count = entry->backfill.is_running,
-                                         .bloated_count = is_bloated,
-                                         .graph_count = has_graph_work });
-    set_busy(entry, is_untidy || may_backfill(entry) || derived->stale.queued_count > 0 ||
-                        may_build_graphs(entry));
+    bool is_awaited = !list_is_empty(&entry->waiting_runs);
+    size_t backlog_max = SEARCH_BACKLOG_SIZE_MAX / (entry->lag.is_behind ? 2 : 1);
+    struct entry_lag lag = {
+        .stale_count = stale_count_of(derived),
+        .new_bytes = derived->stale.new_weight,
+        .is_behind = outgrows_tidying(derived, &stats, is_untidy) || is_awaited ||
+                     backlog_of(derived) > backlog_max,
+        .has_graph_work = search_index_has_graph_work(derived->index, policy_of(entry)),
+    };
+    set_lag(entry, lag, false);
+    set_busy(entry, is_untidy || is_awaited || lag.stale_count > 0 || may_build_graphs(entry) ||
+                        old_values_are_untidy(&derived->old_values) || is_unused(entry));
     heap_set(&entry->catalog->timers, &entry->timer, heap_due_ms(&derived->stale.timers));
 }
 
-void upkeep_withdraw(struct catalog_entry *entry)
+static enum value_type type_of(const struct catalog_entry *entry)
 {
-    set_lag(entry, (struct catalog_lag){ 0 });
-    set_busy(entry, false);
-    heap_remove(&entry->catalog->timers, &entry->timer);
+    return entry->definition->is_json ? VALUE_JSON : VALUE_HASH;
+}
+
+static bool holds_writers(const struct catalog_entry *entry, uint64_t since)
+{
+    return entry->lag.is_behind && entry->released_at <= since;
+}
+
+bool catalog_holds_key(const struct search_catalog *catalog, uint32_t db, struct bytes key,
+                       unsigned types, uint64_t since)
+{
+    const struct index_prefix *prefix = catalog_find_prefix(catalog, db, key);
+    for (; prefix != NULL; prefix = prefix->parent)
+        if (holds_writers(prefix->entry, since) && types >> type_of(prefix->entry) & 1) return true;
+    return false;
+}
+
+bool catalog_holds_index(const struct search_catalog *catalog, uint64_t id, uint64_t since)
+{
+    LIST_EACH(&catalog->behind, const struct catalog_entry, entry, behind_link)
+    {
+        if (entry->id == id) return holds_writers(entry, since);
+    }
+    return false;
+}
+
+/* ---- What is derived from the keys ---- */
+
+struct derived *catalog_derive(struct catalog_entry *entry)
+{
+    if (entry->derived != NULL) return entry->derived;
+    struct search_catalog *catalog = entry->catalog;
+    const struct hash_key *hash_key = &keyspace_value_rules(catalog->keyspace)->hash_key;
+    entry->derived = memory_alloc_zero(sizeof(*entry->derived));
+    entry->derived->index = search_index_create(entry->definition, hash_key);
+    stale_init(&entry->derived->stale, hash_key);
+    old_values_init(&entry->derived->old_values, catalog->keyspace, &catalog->old_values);
+    return entry->derived;
+}
+
+void catalog_discard_derived(struct catalog_entry *entry)
+{
+    ensure(list_is_empty(&entry->runs));
+    struct derived *derived = entry->derived;
+    if (derived == NULL) return;
+    struct search_catalog *catalog = entry->catalog;
+    struct search_index_stats stats;
+    search_index_stats_read(derived->index, &stats);
+    catalog->discarded.search_count += stats.graphs.search_count;
+    catalog->discarded.cached_count += stats.graphs.cached_count;
+    catalog->discarded.change_count += stats.graphs.change_count + stats.graphs.node_count;
+    old_values_detach(&derived->old_values);
+    entry->derived = NULL;
+    upkeep_account(entry);
+    /* Each query makes one for an index without documents, which is not worth another thread. */
+    if (stats.max_id == 0 && stats.graphs.bytes + derived->stale.bytes == 0 &&
+        !search_index_is_writing(derived->index) && derived->old_values.bytes == 0) {
+        catalog_garbage_destroy(derived);
+        return;
+    }
+    memory_waits_now(MEMORY_INDEXES, &derived->uncounted_bytes, stats.bytes + derived->stale.bytes);
+    derived->next_garbage = catalog->garbage;
+    catalog->garbage = derived;
+}
+
+void *catalog_garbage_take(struct search_catalog *catalog)
+{
+    struct derived *garbage = catalog->garbage;
+    catalog->garbage = NULL;
+    return garbage;
+}
+
+void catalog_garbage_destroy(void *garbage)
+{
+    for (struct derived *derived = garbage, *next; derived != NULL; derived = next) {
+        next = derived->next_garbage;
+        search_index_destroy(derived->index);
+        stale_fini(&derived->stale);
+        old_values_fini(&derived->old_values);
+        memory_waits_now(MEMORY_INDEXES, &derived->uncounted_bytes, 0);
+        memory_waits_now(MEMORY_INDEXES, &derived->old_value_bytes, 0);
+        memory_free(derived);
+    }
 }
 
 /* ---- Stale keys ---- */
 
-bool upkeep_takes_type(const struct catalog_entry *entry, const struct entry *stored)
+bool upkeep_takes_type(const struct catalog_entry *entry, enum value_type type)
 {
-    return entry_type(stored) == (entry->definition->is_json ? VALUE_JSON : VALUE_HASH);
+    return type == type_of(entry);
+}
+
+/* Of a large hash only the indexed fields count, or a huge one would always be a backlog. */
+static size_t indexed_size(const struct search_definition *definition, const struct entry *stored)
+{
+    if (definition->is_json) return json_document_size(entry_value(stored));
+    const struct hash *hash = entry_value(stored);
+    if (hash_is_small(hash)) return hash_body(hash).size;
+    size_t size = 0;
+    for (size_t i = 0; i < definition->field_count; i++) {
+        struct hash_item item;
+        if (hash_find(hash, definition->fields[i].identifier, HASH_SEES_ALL, &item))
+            size += item.value.size;
+    }
+    return size;
 }
 
 /* Every write of a document comes here, so this does only its own part of upkeep_account. */
-void upkeep_mark(struct catalog_entry *entry, const struct key *key)
+void upkeep_mark(struct catalog_entry *entry, const struct key *key, const struct entry *stored,
+                 bool is_new)
 {
-    stale_add(&entry->derived->stale, key, false);
-    struct catalog_lag lag = entry->lag;
-    lag.stale_count = entry->derived->stale.queued_count;
-    set_lag(entry, lag);
+    struct derived *derived = catalog_derive(entry);
+    size_t size = stored == NULL ? 0 : indexed_size(entry->definition, stored);
+    size_t before = backlog_of(derived);
+    stale_add(&derived->stale, key, KEY_WEIGHT + key->bytes.size + size, is_new);
+    if (!list_is_empty(&entry->waiting_runs))
+        entry->extra_work += WORK_PER_BYTE * (int64_t)(backlog_of(derived) - before);
+    struct entry_lag lag = entry->lag;
+    lag.stale_count = stale_count_of(derived);
+    lag.new_bytes = derived->stale.new_weight;
+    lag.is_behind |= backlog_of(derived) > SEARCH_BACKLOG_SIZE_MAX;
+    set_lag(entry, lag, true);
     set_busy(entry, true);
 }
 
@@ -131,120 +288,72 @@ static void note_failure(struct catalog_entry *entry, struct bytes key,
                   bytes_of(key.data, MIN(key.size, (size_t)FAILED_KEY_SIZE_MAX)));
 }
 
-/* A key that has expired is indexed like any other, and scans leave it out. On a replica it may
+/* Returns when the key has to be read again, or TIME_NEVER. `stored` is NULL if it is absent.
+ *
+ * A key that has expired is indexed like any other, and scans leave it out. On a replica it may
  * yet be revived by its primary, whose clock decides. */
-static void read_key(struct catalog_entry *entry, struct stale_key *stale, time_ms wall_ms,
-                     int64_t *work)
+static time_ms read_key(struct catalog_entry *entry, const struct key *key,
+                        const struct entry *stored, time_ms wall_ms, int64_t *work)
 {
     struct search_document *document = &entry->catalog->document;
+    struct search_error error;
+    enum document_result result = DOCUMENT_OTHER_TYPE;
+    if (stored != NULL)
+        result = search_document_read(document, entry->definition, stored, wall_ms, &error);
+    *work -= KEY_WORK + (stored == NULL ? 0 : document->work);
+    if (result == DOCUMENT_READ)
+        search_index_put(entry->derived->index, key->bytes, key->slot, document, work);
+    else
+        search_index_remove(entry->derived->index, key->bytes);
+    if (result == DOCUMENT_BAD) note_failure(entry, key->bytes, &error);
+    if (result == DOCUMENT_READ && document->misfit_count > 0)
+        note_failure(entry, key->bytes, &document->misfits[0].reason);
+    if (result == DOCUMENT_OTHER_TYPE || document->due_ms == TIME_NEVER) return TIME_NEVER;
+    return MAX(document->due_ms, wall_ms) + 1; /* a field lives through its last millisecond */
+}
+
+void upkeep_read(struct catalog_entry *entry, const struct key *key, const struct entry *stored,
+                 time_ms wall_ms, int64_t *work)
+{
+    time_ms due_ms = read_key(entry, key, stored, wall_ms, work);
+    if (due_ms != TIME_NEVER) stale_add_timer(&entry->derived->stale, key, due_ms);
+}
+
+static void read_stale(struct catalog_entry *entry, struct stale_key *stale, time_ms wall_ms,
+                       int64_t *work)
+{
     struct key key = { .bytes = bytes_of(stale->bytes, stale->size),
                        .hash = stale->hash,
                        .slot = stale->slot,
                        .db = entry->db };
     struct access access = { .wall_ms = wall_ms, .ignores_expiry = true };
     const struct entry *stored = keyspace_peek(entry->catalog->keyspace, &access, &key);
-    struct search_error error;
-    enum document_result result = DOCUMENT_OTHER_TYPE;
-    if (stored != NULL)
-        result = search_document_read(document, entry->definition, stored, wall_ms, &error);
-    if (result == DOCUMENT_READ)
-        search_index_put(entry->derived->index, key.bytes, key.slot, document, work);
-    else
-        search_index_remove(entry->derived->index, key.bytes);
-    if (result == DOCUMENT_BAD) note_failure(entry, key.bytes, &error);
-    if (result == DOCUMENT_READ && document->misfit_count > 0)
-        note_failure(entry, key.bytes, &document->misfits[0].reason);
-    *work -= KEY_WORK + (stored == NULL ? 0 : document->work);
-
-    time_ms due_ms = result == DOCUMENT_OTHER_TYPE ? TIME_NEVER : document->due_ms;
-    if (due_ms != TIME_NEVER) due_ms = MAX(due_ms, wall_ms) + 1; /* a field lives through its ms */
-    stale_put_off(&entry->derived->stale, stale, due_ms);
-    if (entry->backfill.owed_count > 0) entry->backfill.owed_count--;
+    stale_put_off(&entry->derived->stale, stale, read_key(entry, &key, stored, wall_ms, work));
+    if (entry->owed_count > 0) upkeep_set_owed(entry, entry->owed_count - 1);
 }
 
-bool upkeep_catch_up(struct catalog_entry *entry, uint64_t ticket, time_ms due_ms, time_ms wall_ms,
-                     int64_t *work)
+/* True when no key is stale. The caller accounts. */
+static bool read_some(struct catalog_entry *entry, time_ms wall_ms, int64_t *work)
 {
-    struct stale_keys *keys = &entry->derived->stale;
-    keys->awaited_ms = MAX(keys->awaited_ms, due_ms);
-    struct stale_key *stale;
-    for (bool has_read = false;; has_read = true) {
-        stale = stale_peek_before(keys, ticket);
-        if (stale == NULL) stale = stale_peek_due(keys, MIN(due_ms, wall_ms));
-        if (stale == NULL || *work <= 0) {
-            if (has_read) upkeep_account(entry);
-            return stale == NULL;
-        }
-        read_key(entry, stale, wall_ms, work);
+    struct derived *derived = entry->derived;
+    for (;;) {
+        bool is_writing = search_index_is_writing(derived->index);
+        struct stale_key *stale = stale_peek(&derived->stale, wall_ms);
+        if (!is_writing && stale == NULL) return true;
+        if (*work <= 0) return false;
+        if (is_writing)
+            search_index_write_on(derived->index, work);
+        else
+            read_stale(entry, stale, wall_ms, work);
     }
 }
 
-void upkeep_refresh(struct catalog_entry *entry, struct bytes name, time_ms wall_ms, int64_t *work)
+bool upkeep_catch_up(struct catalog_entry *entry, time_ms wall_ms, int64_t *work)
 {
-    const struct stale_keys *keys = &entry->derived->stale;
-    if (keys->queued_count == 0 && stale_peek_due(keys, wall_ms) == NULL) return;
-    struct key key = keyspace_key(entry->catalog->keyspace, entry->db, name);
-    struct stale_key *stale = stale_find(keys, &key);
-    if (stale == NULL || !stale_key_is_due(stale, wall_ms)) return;
-    read_key(entry, stale, wall_ms, work);
-    upkeep_account(entry);
-}
-
-/* ---- Backfills ---- */
-
-/* The backfill's keys go to the front of the queue, and for each of them one that a client has
- * written is read too. So neither can starve the other. */
-static void backfill_key(void *context, const struct entry *stored)
-{
-    struct catalog_entry *entry = context;
-    entry->backfill.visited_count++;
-    if (!upkeep_takes_type(entry, stored)) return;
-    if (!search_definition_covers(entry->definition, entry_key(stored))) return;
-    struct key key = keyspace_key(entry->catalog->keyspace, entry->db, entry_key(stored));
-    stale_add(&entry->derived->stale, &key, true);
-    entry->backfill.owed_count += 2;
-}
-
-static void backfill_step(struct catalog_entry *entry, int64_t *work)
-{
-    struct backfill *backfill = &entry->backfill;
-    uint64_t before = backfill->visited_count;
-    backfill->owed_count = 0;
-    backfill->cursor = keyspace_scan_all(entry->catalog->keyspace, entry->db, backfill->cursor,
-                                         STEP_KEYS, backfill_key, entry);
-    backfill->is_running = backfill->cursor != 0;
-    *work -= (int64_t)(backfill->visited_count - before + 1) * KEY_WORK;
-}
-
-void upkeep_begin_backfill(struct catalog_entry *entry)
-{
-    entry->backfill = (struct backfill){ .is_running = true };
-    int64_t work = SEARCH_ANY_WORK;
-    if (keyspace_count(entry->catalog->keyspace, entry->db) <= SMALL_DATABASE_KEYS)
-        while (entry->backfill.is_running) backfill_step(entry, &work);
-    upkeep_account(entry);
-}
-
-/* Moves the backfill on, or reads one key. False: there was nothing to do. */
-static bool index_step(struct catalog_entry *entry, time_ms wall_ms, int64_t *work)
-{
-    const struct stale_keys *keys = &entry->derived->stale;
-    struct stale_key *stale = stale_peek_before(keys, UINT64_MAX);
-    if (stale == NULL) stale = stale_peek_due(keys, wall_ms);
-    if (may_backfill(entry) && (stale == NULL || entry->backfill.owed_count == 0))
-        backfill_step(entry, work);
-    else if (stale != NULL)
-        read_key(entry, stale, wall_ms, work);
-    else
-        return false;
-    return true;
-}
-
-void catalog_pause_backfills(struct search_catalog *catalog, bool is_paused)
-{
-    if (catalog->lag.is_paused == is_paused) return;
-    catalog->lag.is_paused = is_paused;
-    for (size_t i = 0; i < catalog->count; i++) upkeep_account(catalog->entries[i]);
+    int64_t before = *work;
+    bool is_done = read_some(entry, wall_ms, work);
+    if (*work != before) upkeep_account(entry);
+    return is_done;
 }
 
 /* ---- All indexes ---- */
@@ -263,138 +372,33 @@ void catalog_set_graph_minimum(struct search_catalog *catalog, size_t vectors_mi
     for (size_t i = 0; i < catalog->count; i++) upkeep_account(catalog->entries[i]);
 }
 
-bool catalog_has_work(const struct search_catalog *catalog, time_ms wall_ms)
-{
-    return !list_is_empty(&catalog->busy) || heap_due_ms(&catalog->timers) <= wall_ms;
-}
-
 /* Tidying gets every other turn of an index, or else steady writes would put it off for ever. */
-static void take_turn(struct catalog_entry *entry, time_ms wall_ms, int64_t *work)
+bool upkeep_take_turn(struct catalog_entry *entry, time_ms wall_ms, int64_t *work)
 {
-    struct search_index *index = entry->derived->index;
+    struct derived *derived = entry->derived;
+    struct search_index *index = derived->index;
     unsigned turn = ++entry->turn_count;
-    if (turn % 2 == 0 && search_index_is_untidy(index))
+    bool is_level = false;
+    if (turn % 2 == 0 &&
+        (old_values_are_untidy(&derived->old_values) || search_index_is_untidy(index))) {
+        old_values_tidy(&derived->old_values, work);
         search_index_tidy(index, work);
-    else if (turn % GRAPH_TURN_SHARE != GRAPH_TURN_SHARE - 1 || !may_build_graphs(entry))
-        while (*work > 0 && index_step(entry, wall_ms, work)) {}
+    } else if (turn % GRAPH_TURN_SHARE != GRAPH_TURN_SHARE - 1 || !may_build_graphs(entry)) {
+        is_level = read_some(entry, wall_ms, work);
+    }
     if (may_build_graphs(entry)) search_index_build_graphs(index, policy_of(entry), work);
     set_busy(entry, false); /* if it has more work, it joins the end of the list */
-    upkeep_account(entry);
+    if (is_unused(entry))
+        catalog_discard_derived(entry);
+    else
+        upkeep_account(entry);
+    return is_level;
 }
 
-void catalog_work(struct search_catalog *catalog, time_ms wall_ms, int64_t *work)
+struct catalog_entry *upkeep_next(struct search_catalog *catalog, time_ms wall_ms)
 {
-    while (*work > 0 && catalog_has_work(catalog, wall_ms)) {
-        struct heap_node *timer;
-        while ((timer = heap_take_due(&catalog->timers, wall_ms)) != NULL)
-            set_busy(CONTAINER_OF(timer, struct catalog_entry, timer), true);
-        struct catalog_entry *entry = LIST_FIRST(&catalog->busy, struct catalog_entry, busy_link);
-        ensure(entry != NULL);
-        int64_t granted = MIN(*work, TURN_WORK), left = granted;
-        take_turn(entry, wall_ms, &left);
-        *work -= MAX(granted - left, KEY_WORK);
-    }
-}
-
-/* ---- The keys of an index ---- */
-
-static enum key_status status_of(struct catalog_entry *entry, const struct key *key,
-                                 time_ms wall_ms, struct key_explanation *explanation)
-{
-    struct keyspace *keyspace = entry->catalog->keyspace;
-    const struct entry *stored =
-        keyspace_peek(keyspace, &(struct access){ .wall_ms = wall_ms }, key);
-    if (stored == NULL) {
-        struct access all = { .wall_ms = wall_ms, .ignores_expiry = true };
-        return keyspace_peek(keyspace, &all, key) == NULL ? KEY_ABSENT : KEY_EXPIRED;
-    }
-    if (!search_definition_covers(entry->definition, key->bytes)) return KEY_OTHER_PREFIX;
-    explanation->type_name = entry_type_name(stored);
-    switch (search_document_read(&entry->catalog->document, entry->definition, stored, wall_ms,
-                                 &explanation->error)) {
-    case DOCUMENT_OTHER_TYPE: return KEY_OTHER_TYPE;
-    case DOCUMENT_FILTERED: return KEY_FILTERED;
-    case DOCUMENT_BAD: return KEY_FILTER_FAILED;
-    case DOCUMENT_READ: break;
-    }
-    if (search_index_has(entry->derived->index, key->bytes)) return KEY_INDEXED;
-    return entry->backfill.is_running ? KEY_NOT_YET_INDEXED : KEY_SKIPPED;
-}
-
-void catalog_explain_key(struct catalog_entry *entry, const struct key *key, time_ms wall_ms,
-                         struct key_explanation *explanation)
-{
-    int64_t work = SEARCH_ANY_WORK;
-    upkeep_refresh(entry, key->bytes, wall_ms, &work);
-    *explanation = (struct key_explanation){ .document = &entry->catalog->document,
-                                             .is_paused = upkeep_is_paused(entry) };
-    explanation->status = status_of(entry, key, wall_ms, explanation);
-}
-
-static void copy_key(void *context, struct bytes key)
-{
-    buffer_append(context, bytes_of(&key.size, sizeof(key.size)));
-    buffer_append(context, key);
-}
-
-/* Returns the copied key at `*at`, and moves that on. */
-static struct bytes next_copy(const struct buffer *copies, size_t *at)
-{
-    size_t size;
-    memcpy(&size, copies->data + *at, sizeof(size));
-    *at += sizeof(size) + size;
-    return bytes_of(copies->data + *at - size, size);
-}
-
-uint64_t catalog_scan_keys(struct search_catalog *catalog, struct catalog_entry *entry,
-                           uint64_t cursor, time_ms wall_ms, search_visit visit, void *context)
-{
-    struct buffer copies = { 0 };
-    cursor = search_index_scan_keys(entry->derived->index, cursor, STEP_KEYS, copy_key, &copies);
-    int64_t work = SEARCH_ANY_WORK;
-    for (size_t at = 0; at < copies.size;) {
-        struct bytes key = next_copy(&copies, &at);
-        if (keyspace_key_is_hidden(catalog->keyspace, entry->db, key)) continue;
-        upkeep_refresh(entry, key, wall_ms, &work);
-        if (search_index_has(entry->derived->index, key)) visit(context, key);
-    }
-    buffer_fini(&copies);
-    return cursor;
-}
-
-struct database_scan {
-    struct catalog_entry *entry;
-    time_ms wall_ms;
-    int64_t work;
-    struct buffer copies;
-};
-
-static void copy_document_key(void *context, const struct entry *stored)
-{
-    struct database_scan *scan = context;
-    const struct search_definition *definition = scan->entry->definition;
-    struct search_document *document = &scan->entry->catalog->document;
-    scan->work += KEY_WORK;
-    if (!upkeep_takes_type(scan->entry, stored)) return;
-    if (!search_definition_covers(definition, entry_key(stored))) return;
-    struct search_error ignored;
-    if (search_document_read(document, definition, stored, scan->wall_ms, &ignored) ==
-        DOCUMENT_READ)
-        copy_key(&scan->copies, entry_key(stored));
-    scan->work += document->work;
-}
-
-uint64_t catalog_scan_database(struct catalog_entry *entry, uint64_t cursor, time_ms wall_ms,
-                               int64_t *work, search_visit visit, void *context)
-{
-    const struct keyspace *keyspace = entry->catalog->keyspace;
-    struct database_scan scan = { .entry = entry, .wall_ms = wall_ms };
-    cursor = keyspace_scan_all(keyspace, entry->db, cursor, STEP_KEYS, copy_document_key, &scan);
-    *work -= scan.work;
-    for (size_t at = 0; at < scan.copies.size;) {
-        struct bytes key = next_copy(&scan.copies, &at);
-        if (!keyspace_key_is_hidden(keyspace, entry->db, key)) visit(context, key);
-    }
-    buffer_fini(&scan.copies);
-    return cursor;
+    struct heap_node *timer;
+    while ((timer = heap_take_due(&catalog->timers, wall_ms)) != NULL)
+        set_busy(CONTAINER_OF(timer, struct catalog_entry, timer), true);
+    return LIST_FIRST(&catalog->busy, struct catalog_entry, busy_link);
 }

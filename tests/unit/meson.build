@@ -11,7 +11,8 @@ unit_directories = {
   'config': [config_dep],
   'engine': [engine_dep],
   'keyspace': [keyspace_dep],
-  'node': [hooks_deps['keyspace'], admin_dep], # a whole node has the commands of admin/
+  # A whole node has the commands of admin/.
+  'node': [hooks_deps['keyspace'], hooks_deps['node'], hooks_deps['search'], admin_dep],
   'os': [os_dep],
   'persist': [persist_dep],
   'repl': [repl_dep],

@@ -24,11 +24,12 @@ static void timed_out(struct engine *engine, struct session *session)
 }
 
 /* A call that waited in vain is a call like others to the logs, though only the time of its slices
- * counts (yield.h), and not what it waited. */
+ * and of its sleep counts (yield.h), and not what it waited for keys. */
 void blocking_note_vain(struct engine *engine, struct session *session)
 {
-    const struct waiter *waiter = session->blocked.waiter;
+    struct waiter *waiter = session->blocked.waiter;
     if (waiter == NULL) return;
+    waiter_end_sleep(engine, waiter);
     if (engine->settings.tracks_latency) latency_count(waiter->entry, waiter->spent_ns, 1);
     if (engine->notable.ns > waiter->spent_ns) return;
     struct call call = { .engine = engine,

@@ -71,8 +71,8 @@ static const struct wait_row rows[WAIT_REASON_COUNT] = {
         .name = "backup_cut", .stops = CHANGES, .pauses = PAUSES_DATA,
         .summary = "A backup is opening the snapshots of all shards at one moment." },
     [WAIT_INDEXING] = {
-        .name = "indexing", .stops = CMD_WRITE,
-        .summary = "Search indexes are too far behind the writes, or hold too many dead entries." },
+        .name = "indexing", .stops = CMD_WRITE, .decided_by = "waits_for_indexing",
+        .summary = "The request writes to a search index that is behind its keys." },
     /* With too few in-sync replicas, a synchronous command waits until a deadline before it fails.
      * That gives replicas time to attach to a new primary or to reconnect. */
     [WAIT_COPIES] = {

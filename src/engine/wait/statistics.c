@@ -15,13 +15,19 @@ void wait_statistics_set_time(struct engine *engine, time_ms now_ms)
     engine->wait_statistics.now_ms = now_ms;
 }
 
+bool wait_has_begun(const struct session *session, enum wait_reason reason)
+{
+    const struct session_wait *wait = &session->blocked.wait;
+    return wait->previous == reason && wait->command_count == session->command_count;
+}
+
 void wait_statistics_begin(struct engine *engine, struct session *session, enum wait_reason reason)
 {
     struct session_wait *wait = &session->blocked.wait;
     struct wait_count *count = &engine->wait_statistics.of[reason];
     ensure(wait->reason == WAIT_NONE);
     ensure(reason != WAIT_NONE);
-    if (wait->previous != reason || wait->command_count != session->command_count) {
+    if (!wait_has_begun(session, reason)) {
         wait->since_ms = present_ms(engine);
         wait->command_count = session->command_count;
         count->requests++;

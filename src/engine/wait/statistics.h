@@ -43,6 +43,8 @@ struct wait_statistics {
     } of[WAIT_REASON_COUNT];
 };
 
+/* Whether the session's present request has last waited for this reason. */
+bool wait_has_begun(const struct session *session, enum wait_reason reason);
 /* Starts counting the wait of a session that has just been blocked. */
 void wait_statistics_begin(struct engine *engine, struct session *session, enum wait_reason reason);
 void wait_statistics_end(struct engine *engine, struct session *session);

@@ -235,3 +235,10 @@ void waiter_destroy(struct waiting *waiting, struct waiter *waiter)
     list_remove(&waiter->link);
     memory_free_sized(waiter, waiter->memory);
 }
+
+void waiter_end_sleep(const struct engine *engine, struct waiter *waiter)
+{
+    if (waiter->state == NULL || waiter->asleep_ms >= engine->clock.now_ms) return;
+    waiter->spent_ns += (uint64_t)(engine->clock.now_ms - waiter->asleep_ms) * 1000000;
+    waiter->asleep_ms = TIME_NEVER;
+}

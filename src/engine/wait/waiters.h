@@ -67,7 +67,8 @@ struct waiter {
     struct slot_count uncounted; /* what it has cost its slot so far */
     void *state;                 /* owned; of a call that has yielded, else NULL */
     void (*destroy)(void *state);
-    uint64_t spent_ns; /* in the slices before the present one */
+    uint64_t spent_ns; /* in the slices before the present one, and asleep */
+    time_ms asleep_ms; /* since when; TIME_NEVER: it is not */
     uint8_t type;
     bool wakes_when_gone;
     bool is_waiting; /* false while its row runs again, unless the row wants to wait on */
@@ -84,6 +85,8 @@ void waiting_tell_kinds(const struct waiting *waiting, struct keyspace *keyspace
 struct waiter *waiter_create(struct waiting *waiting, const struct call *call,
                              const struct block_wish *wish);
 void waiter_destroy(struct waiting *waiting, struct waiter *waiter);
+/* If the waiter is asleep (yield.h), this adds the time since then to that of its slices. */
+void waiter_end_sleep(const struct engine *engine, struct waiter *waiter);
 /* The session waits for keys, and its row is not just being served. */
 bool session_waits(const struct session *session);
 /* The session's input has ended. If it has yielded in a read (yield.h), that soon times out. */

@@ -19,6 +19,29 @@ bool call_may_yield(const struct call *call)
            !(session->flags & (SESSION_EXECUTING | SESSION_MULTI));
 }
 
+static bool has_passed(uint64_t now_ticks, uint64_t start_ticks, time_ms limit_ms)
+{
+    return limit_ms > 0 && (time_ms)((now_ticks - start_ticks) / 1000000) >= limit_ms;
+}
+
+/* Nothing else runs during a transaction, so all its commands share one busy-reply-threshold. */
+bool call_may_go_on(struct call *call, uint64_t start_ticks, time_ms timeout_ms)
+{
+    struct engine *engine = call->engine;
+    const struct script_coroutine *coroutine = &engine->runner.coroutine;
+    bool is_in_script = coroutine->state == COROUTINE_RUNNING && coroutine->script != NULL;
+    const char *error = NULL;
+    uint64_t now = engine->ticks(), busy_ticks = is_in_script ? start_ticks : engine->request_ticks;
+    if (has_passed(now, start_ticks, timeout_ms))
+        error = error_query_timeout;
+    else if (has_passed(now, busy_ticks, engine->settings.busy_threshold_ms))
+        error = error_query_holds_server;
+    else if (is_in_script && !coroutine_poll(engine))
+        error = coroutine->script->ending;
+    if (error != NULL) reply_error(call, error);
+    return error == NULL;
+}
+
 void *call_yielded_state(const struct call *call)
 {
     const struct waiter *waiter = call->session->blocked.waiter;
@@ -74,6 +97,7 @@ void call_yield(struct call *call, const struct yield *yield)
     struct waiter *waiter = call->session->blocked.waiter;
     ensure(waiter->state == yield->state);
     waiter->is_waiting = true;
+    waiter->asleep_ms = yield->is_asleep ? call->now_ms : TIME_NEVER;
     if (yield->is_asleep)
         list_remove(&waiter->link);
     else if (yield->is_idle)
@@ -85,8 +109,9 @@ void call_yield(struct call *call, const struct yield *yield)
 void yield_wake(struct engine *engine, struct session *session)
 {
     struct waiter *waiter = session->blocked.waiter;
-    if (waiter != NULL && waiter->state != NULL && !list_link_is_in(&waiter->link))
-        list_append(&engine->waiting.yielded, &waiter->link);
+    if (waiter == NULL || waiter->state == NULL || list_link_is_in(&waiter->link)) return;
+    waiter_end_sleep(engine, waiter);
+    list_append(&engine->waiting.yielded, &waiter->link);
 }
 
 void yield_count_slice(struct session *session, uint64_t taken_ns)

@@ -3,7 +3,7 @@
  * A row that is not done yields, and runs again in a later turn, like one that has waited for a key
  * (blocking.h). So each slice is admitted as a request of its own: it needs the user's rights, the
  * permit and a lease as they are then, and what it writes is propagated. The call is counted once,
- * with the time of all its slices. */
+ * with the time of all its slices. The slow log adds the time for which it has slept. */
 #ifndef EIR_ENGINE_WAIT_YIELD_H
 #define EIR_ENGINE_WAIT_YIELD_H
 
@@ -24,6 +24,10 @@ struct yield {
 
 /* False in a transaction, a script or a stream, where the row must finish at once. */
 bool call_may_yield(const struct call *call);
+/* Such a row may call this between its steps. False: the row has replied with an error, because it
+ * has run for `timeout_ms` since `start_ticks` (0: no limit), or for busy-reply-threshold, or
+ * because its script must end. A script lets SCRIPT KILL and the node's own work run meanwhile. */
+bool call_may_go_on(struct call *call, uint64_t start_ticks, time_ms timeout_ms);
 /* Ends a slice, in which the row has not replied. In later slices, the state must be the same. */
 void call_yield(struct call *call, const struct yield *yield);
 /* The state that the call has yielded with, or NULL in its first slice. */

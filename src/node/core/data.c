@@ -15,6 +15,7 @@
 #include "persist/snapshot.h"
 #include "repl/primary.h"
 #include "script/scripts.h"
+#include "search/catalog.h"
 
 /* Expired keys that one turn removes at most: about a quarter of a millisecond of work at the usual
  * active-expire-effort of 1, a millisecond at 10. */
@@ -166,8 +167,10 @@ void data_drop_slots(struct node *node, const struct slot_set *slots)
     unsigned first;
     unsigned last;
     bool propagates = !node_is_replica(node);
+    catalog_begin_slot_drops(node->catalog);
     while (slot_set_next_range(slots, &slot, &first, &last))
         for (unsigned at = first; at <= last; at++) data_drop_slot(node, at, propagates);
+    catalog_end_slot_drops(node->catalog);
     data_sweep(node);
 }
 

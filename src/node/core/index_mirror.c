@@ -76,10 +76,11 @@ static void send_drops(const struct index_mirror *mirror, struct node *node)
 {
     size_t count;
     const struct sent_index *sent = sent_of(mirror, &count);
-    for (size_t i = 0; i < count; i++) {
-        bool is_kept = false;
-        for (size_t j = 0; j < catalog_count(node->catalog) && !is_kept; j++)
-            is_kept = is_same(&sent[i], catalog_at(node->catalog, j));
+    size_t present_count = catalog_count(node->catalog);
+    /* Both lists are in the order of the ids. */
+    for (size_t i = 0, at = 0; i < count; i++) {
+        while (at < present_count && catalog_id(catalog_at(node->catalog, at)) < sent[i].id) at++;
+        bool is_kept = at < present_count && is_same(&sent[i], catalog_at(node->catalog, at));
         struct bytes argv[] = { BYTES(SEARCH_OWN_SPELLING "DROPINDEX"),
                                 buffer_bytes(&sent[i].name) };
         if (!is_kept) engine_propagate(node->engine, (int32_t)sent[i].db, COUNT_OF(argv), argv);
@@ -91,11 +92,10 @@ static void send_creations(struct index_mirror *mirror, struct node *node)
     size_t count;
     const struct sent_index *sent = sent_of(mirror, &count);
     struct buffer present = { 0 };
-    for (size_t i = 0; i < catalog_count(node->catalog); i++) {
+    for (size_t i = 0, at = 0; i < catalog_count(node->catalog); i++) {
         const struct catalog_entry *entry = catalog_at(node->catalog, i);
-        bool is_sent = false;
-        for (size_t j = 0; j < count && !is_sent; j++) is_sent = is_same(&sent[j], entry);
-        if (!is_sent) send_create(node, entry);
+        while (at < count && sent[at].id < catalog_id(entry)) at++;
+        if (at == count || !is_same(&sent[at], entry)) send_create(node, entry);
         struct sent_index index = { .id = catalog_id(entry),
                                     .field_count = catalog_definition(entry)->field_count,
                                     .db = catalog_db(entry) };

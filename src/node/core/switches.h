@@ -23,6 +23,8 @@ struct debug_switches {
     bool TEST_FIELD(slot_iterators_miss);
     /* A planted bug, likewise: a shard's part of a query counts the keys of all slots. */
     bool TEST_FIELD(parts_count_all_slots);
+    /* Set by the simulator: queries take tiny slices with pauses, so that writes fall between. */
+    bool TEST_FIELD(queries_crawl);
     int64_t dropped_type;
     time_ms removal_timeout_ms; /* the time after which a dead member is removed; 0: default */
     time_ms peak_kept_ms;  /* how long a client's peak output size is remembered; 0: the default */

@@ -116,6 +116,7 @@ static void drop_orphans(struct node *node)
     if (nodes_conf_error(node)) return;
     if (migrations->orphans_generation == permit->generation) return;
     migrations->has_orphans = false;
+    struct slot_set dropped = { 0 };
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         if (!slot_set_has(&migrations->orphans, slot)) continue;
         /* Do not delete the keys of a slot that this node has given away while the new owner is
@@ -129,8 +130,9 @@ static void drop_orphans(struct node *node)
         slot_set_remove(&migrations->orphans, slot);
         if (permit->verdicts[slot] == SLOT_ELSEWHERE &&
             slot_jobs_with_slot(&migrations->jobs.imports, slot) == NULL)
-            data_drop_slot(node, slot, true);
+            slot_set_add(&dropped, slot);
     }
+    data_drop_slots(node, &dropped);
 }
 
 /* Runs slot exports before slot imports, which write keys: an export may open a snapshot iterator

@@ -46,6 +46,7 @@ static void forget_parts(struct gather *gather)
     gather->parts = NULL;
     gather->part_count = 0;
     memory_waits(MEMORY_REPLIES, -(int64_t)gather->reply_size);
+    gather->node->proxy->gathers.reply_bytes -= gather->reply_size;
     if (gather->request.session != NULL) gather->request.session->held_bytes -= gather->reply_size;
     gather->reply_size = 0;
 }
@@ -229,19 +230,38 @@ static bool send_parts(struct node *node, struct gather *gather)
     return true;
 }
 
+/* Returns when the next queued part will be overdue. */
+static time_ms review_queued(const struct node *node, struct gather *gather)
+{
+    time_ms due_ms = TIME_NEVER;
+    for (size_t i = 0; i < gather->part_count; i++) {
+        if (gather->parts[i]->state != POOL_QUEUED) continue;
+        time_ms overdue_ms = pool_review_queued(node, gather->parts[i]);
+        due_ms = MIN(due_ms, overdue_ms);
+    }
+    return due_ms;
+}
+
 static void settle(struct node *node, struct gather *gather)
 {
     struct proxy *proxy = node->proxy;
     list_remove(&gather->in_due);
+    if (gather->is_too_large) {
+        fail(gather, error_gathered_too_much, "", "");
+        return;
+    }
     if (gather->request.may_omit) omit_late(node, gather);
+    (void)review_queued(node, gather);
     bool has_unsent = gather->part_count == 0 || count_parts(gather, POOL_UNSENT) > 0;
     if (has_unsent && !send_parts(node, gather)) return;
+    time_ms due_ms = review_queued(node, gather);
     has_unsent = has_unsent && count_parts(gather, POOL_UNSENT) > 0;
+    if (has_unsent && gather->generation == proxy->generation)
+        due_ms = MIN(due_ms, MAX(gather->resend_ms, node->clock.now_ms + 1));
     if (!has_unsent && count_outstanding(gather) == 0)
         finish(node, gather);
-    else if (has_unsent && gather->generation == proxy->generation)
-        heap_set(&proxy->gathers.timers, &gather->timer,
-                 MAX(gather->resend_ms, node->clock.now_ms + 1));
+    else if (due_ms != TIME_NEVER)
+        heap_set(&proxy->gathers.timers, &gather->timer, due_ms);
 }
 
 void gathers_settle(struct node *node)

@@ -25,6 +25,7 @@ static struct proxy_peer *take_peer(struct proxy *proxy, struct proxy_peer **for
     peer->is_myself = index == 0;
     list_init(&peer->hops);
     list_init(&peer->parked);
+    list_init(&peer->pool.idle);
     list_init(&peer->pool.queue);
     return peer;
 }

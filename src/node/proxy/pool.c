@@ -2,8 +2,8 @@
  *
  * Reads share one hop as a pipeline, so that many of them cost one system call. A member lets no
  * part take a second slice there, but sends it back. Such a slow part, and any write, gets a hop of
- * its own, or waits for one in a queue. So slow parts never hold up quick ones, and the number of
- * connections does not depend on the number of clients.
+ * its own, or waits a little for one in a queue. So slow parts hold up no others for long, and only
+ * those that are slow at the same time make the number of connections grow.
  *
  * Input from a hop only updates the part and makes its gather due. gather.c decides the rest. */
 #include "node/proxy/pool.h"
@@ -16,6 +16,14 @@
  * Otherwise queries that time out could pile up there without limit, as during CLIENT PAUSE. */
 #define SHARED_SIZE_MAX (4 * MIB)
 #define PAUSE_LOG_MAX   6 /* a part is sent again after 0, 1, 2 ... 64 ms */
+/* With so many hops of their own to a member, a part waits so long before it opens another. */
+#define OWN_HOPS 4
+#define QUEUE_MS 50
+/* The replies to all reads of a node have at most the first size, or maxmemory, which counts as at
+ * least the second. A reply of the third is always taken. */
+#define REPLIES_SIZE_MAX (512 * MIB)
+#define REPLIES_SIZE_MIN (16 * MIB)
+#define SMALL_REPLY_SIZE (256 * KIB)
 
 void pool_make_due(struct gather *gather)
 {
@@ -57,6 +65,7 @@ static void put_on(struct node *node, struct proxy_hop *hop, struct pool_part *p
     part->peer = hop->peer;
     part->hop = hop;
     list_append(&hop->sent, &part->link);
+    list_remove(&hop->in_client);
     if (hop == hop->peer->pool.shared) hop->peer->pool.shared_size += part->size;
     if (hop->phase == HOP_OPEN) write_part(node, hop, part);
 }
@@ -110,11 +119,27 @@ static void take_back(struct node *node, struct pool_part *part, struct bytes wh
     pool_note_setback(node, part, why);
 }
 
+/* `more` of the part's reply, which has `size` so far, is not yet among the node's. */
+static void check_room(const struct node *node, struct pool_part *part, size_t size, size_t more)
+{
+    struct gather *gather = part->gather;
+    if (size <= SMALL_REPLY_SIZE || gather->writes || gather->request.session == NULL) return;
+    size_t memory_max = (size_t)node->config->maxmemory_bytes;
+    size_t size_max =
+        MIN(memory_max == 0 ? SIZE_MAX : MAX(memory_max, REPLIES_SIZE_MIN), REPLIES_SIZE_MAX);
+    if (node->proxy->gathers.reply_bytes + more <= size_max) return;
+    gather->is_too_large = true;
+    pool_make_due(gather);
+}
+
 /* A reply counts as its client's memory, and no key is evicted to make room for it. */
-static void keep_reply(struct pool_part *part, struct bytes reply)
+static void keep_reply(struct node *node, struct pool_part *part, struct bytes reply)
 {
     struct gather *gather = part->gather;
     part->state = POOL_ANSWERED;
+    check_room(node, part, reply.size, reply.size);
+    if (gather->is_too_large) return;
+    node->proxy->gathers.reply_bytes += reply.size;
     buffer_reserve_towards(&part->reply, reply.size, reply.size);
     buffer_append(&part->reply, reply);
     gather->reply_size += reply.size;
@@ -122,10 +147,19 @@ static void keep_reply(struct pool_part *part, struct bytes reply)
     if (gather->request.session != NULL) gather->request.session->held_bytes += reply.size;
 }
 
+static void count_arriving(struct node *node, struct proxy_hop *hop, size_t size)
+{
+    node->proxy->gathers.reply_bytes += size - hop->arriving_size;
+    hop->arriving_size = size;
+}
+
 /* The same holds for a reply of which only a part has arrived. */
 static void hop_buffered(struct node *node, struct proxy_hop *hop)
 {
     memory_waits_now(MEMORY_REPLIES, &hop->buffered_size, hop->link->input.capacity);
+    count_arriving(node, hop, hop->link->input.size);
+    struct pool_part *part = LIST_FIRST(&hop->sent, struct pool_part, link);
+    if (part != NULL && part->gather != NULL) check_room(node, part, hop->arriving_size, 0);
 }
 
 static bool hop_take(struct node *node, struct proxy_hop *hop, struct bytes reply)
@@ -137,29 +171,33 @@ static bool hop_take(struct node *node, struct proxy_hop *hop, struct bytes repl
     if (is_frame && (!frame_read(reply, &frame) || frame.type != FRAME_NOT_RUN)) return false;
     struct pool_part *part = take_oldest(hop);
     if (part != NULL && is_frame) take_back(node, part, frame.text);
-    if (part != NULL && !is_frame) keep_reply(part, reply);
+    count_arriving(node, hop, 0);
+    if (part != NULL && !is_frame) keep_reply(node, part, reply);
 
+    if (hop == pool->shared) return true;
+    list_prepend(&pool->idle, &hop->in_client);
     struct pool_part *next = LIST_FIRST(&pool->queue, struct pool_part, link);
-    if (next == NULL || hop == pool->shared) return true;
+    if (next == NULL) return true;
     take_off(next);
     put_on(node, hop, next);
     return true;
 }
 
-/* Parts are queued only while all the pool's own hops exist. So the queue is handed back here, and
+/* Parts are queued only while the pool has hops of their own. So the queue is handed back here, and
  * none is left in it when a member is removed. */
-static void forget_hop(struct proxy_hop *hop)
+static void forget_hop(struct node *node, struct proxy_hop *hop)
 {
     struct hop_pool *pool = &hop->peer->pool;
     ensure(list_is_empty(&hop->sent));
     memory_waits_now(MEMORY_REPLIES, &hop->buffered_size, 0);
+    count_arriving(node, hop, 0);
     if (hop == pool->shared) {
         ensure(pool->shared_size == 0);
         pool->shared = NULL;
         return;
     }
-    for (size_t i = 0; i < COUNT_OF(pool->own); i++)
-        if (pool->own[i] == hop) pool->own[i] = NULL;
+    list_remove(&hop->in_client);
+    if (--pool->own_count >= OWN_HOPS) return;
     LIST_EACH(&pool->queue, struct pool_part, part, link)
     {
         take_off(part);
@@ -181,24 +219,32 @@ static void hop_ended(struct node *node, struct proxy_hop *hop, enum hop_end end
         part->is_unreached = hop->phase != HOP_OPEN || end == HOP_IN_DOUBT;
         pool_note_setback(node, part, bytes_text(why));
     }
-    forget_hop(hop);
+    forget_hop(node, hop);
 }
 
 static const struct hop_user pooled_hops = { hop_opened, hop_take, hop_buffered, hop_ended };
 
 /* ---- sending ------------------------------------------------------------------------------- */
 
-/* Returns the place of an idle hop, or else an empty place, or else NULL. */
-static struct proxy_hop **find_own(struct hop_pool *pool)
+static bool is_overdue(const struct node *node, const struct pool_part *part)
 {
-    struct proxy_hop **empty = NULL;
-    for (size_t i = 0; i < COUNT_OF(pool->own); i++) {
-        if (pool->own[i] == NULL)
-            empty = &pool->own[i];
-        else if (list_is_empty(&pool->own[i]->sent))
-            return &pool->own[i];
-    }
-    return empty;
+    return part->overdue_ms != 0 && part->overdue_ms <= node->clock.now_ms;
+}
+
+time_ms pool_review_queued(const struct node *node, struct pool_part *part)
+{
+    ensure(part->state == POOL_QUEUED);
+    if (!is_overdue(node, part)) return part->overdue_ms;
+    take_off(part);
+    return TIME_NEVER;
+}
+
+static void enqueue(const struct node *node, struct proxy_peer *peer, struct pool_part *part)
+{
+    if (part->overdue_ms <= node->clock.now_ms) part->overdue_ms = node->clock.now_ms + QUEUE_MS;
+    part->state = POOL_QUEUED;
+    part->peer = peer;
+    list_append(&peer->pool.queue, &part->link);
 }
 
 const char *pool_send(struct node *node, struct proxy_peer *peer, struct pool_part *part)
@@ -208,21 +254,23 @@ const char *pool_send(struct node *node, struct proxy_peer *peer, struct pool_pa
     const char *why = peer->why_no_part != NULL ? peer->why_no_part : contact_why_no_hop(peer);
     if (why != NULL) return why;
     bool is_shared = !part->is_slow && pool->shared_size + part->size <= SHARED_SIZE_MAX;
-    struct proxy_hop **place = is_shared ? &pool->shared : find_own(pool);
-    if (place == NULL) {
-        part->state = POOL_QUEUED;
-        part->peer = peer;
-        list_append(&pool->queue, &part->link);
-        return NULL;
+    struct proxy_hop *hop =
+        is_shared ? pool->shared : LIST_FIRST(&pool->idle, struct proxy_hop, in_client);
+    if (hop == NULL) {
+        bool is_at_limit = clients_exceed_limit(node, 1);
+        if (!is_shared && pool->own_count >= OWN_HOPS && (is_at_limit || !is_overdue(node, part))) {
+            enqueue(node, peer, part);
+            return NULL;
+        }
+        if (is_at_limit) return "the node of the client has reached maxclients";
+        hop = proxy_hop_create(node, peer, NULL, &why);
+        if (hop == NULL) return why;
+        hop->user = &pooled_hops;
+        hop->is_pooled = true;
+        pool->own_count += !is_shared;
+        if (is_shared) pool->shared = hop;
     }
-    if (*place == NULL) {
-        if (clients_exceed_limit(node, 1)) return "the node of the client has reached maxclients";
-        *place = proxy_hop_create(node, peer, NULL, &why);
-        if (*place == NULL) return why;
-        (*place)->user = &pooled_hops;
-        (*place)->is_pooled = true;
-    }
-    put_on(node, *place, part);
+    put_on(node, hop, part);
     return NULL;
 }
 
@@ -240,6 +288,6 @@ void pool_abandon(struct node *node, struct pool_part *part)
     if (part->peer != NULL) take_off(part);
     part_destroy(part);
     if (!is_own) return;
-    forget_hop(hop);
+    forget_hop(node, hop);
     proxy_hop_destroy(node, hop);
 }

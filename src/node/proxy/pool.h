@@ -31,6 +31,7 @@ struct pool_part {
     bool has_come_back;
     bool is_unreached; /* its last attempt has lost its hop, or has got none */
     unsigned loss_count;
+    time_ms overdue_ms; /* from then on it waits for no hop of another part; 0: it has not waited */
     struct buffer reply;
 };
 
@@ -44,7 +45,8 @@ struct gather {
     struct buffer user;
     enum gather_state state;
     bool writes;
-    bool was_awaited; /* its client has been seen to wait, and so is not one that half-closes */
+    bool is_too_large; /* it has to fail, for the memory of its replies */
+    bool was_awaited;  /* its client has been seen to wait, and so is not one that half-closes */
 
     struct pool_part **parts; /* owned */
     size_t part_count;
@@ -61,6 +63,8 @@ struct gather {
 
 /* Sends or queues an unsent part. Returns NULL, or why the member can be sent nothing now. */
 const char *pool_send(struct node *node, struct proxy_peer *peer, struct pool_part *part);
+/* Makes a queued part unsent if it is overdue. Returns when it will be, or TIME_NEVER. */
+time_ms pool_review_queued(const struct node *node, struct pool_part *part);
 /* Ends the part at its member if that is possible, and destroys it. */
 void pool_abandon(struct node *node, struct pool_part *part);
 /* Notes that an unsent part must be tried again after a pause. */

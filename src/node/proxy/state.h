@@ -58,14 +58,13 @@ struct subscription_link {
     time_ms stopped_ms;
 };
 
-#define POOL_OWN_HOPS 4
-
 /* The hops to one member that carry the parts of gathers (pool.c). NULL: not opened. */
 struct hop_pool {
     struct proxy_hop *shared;
-    size_t shared_size;                   /* of the commands on `shared` that have no answer yet */
-    struct proxy_hop *own[POOL_OWN_HOPS]; /* each carries one part at a time */
-    struct list queue;                    /* the parts that wait for one of those */
+    size_t shared_size; /* of the commands on `shared` that have no answer yet */
+    size_t own_count;   /* of the other hops, each of which carries one part at a time */
+    struct list idle;   /* those that carry none, by their `in_client`; the last used first */
+    struct list queue;  /* the parts that wait for one */
 };
 
 /* The proxy's state for one node of the cluster, which may be the proxy's own node. */
@@ -171,7 +170,8 @@ struct proxy_hop {
     struct shard_tenure tenure;
     /* The buffered bytes of a partly received reply. They count as the client's output. */
     size_t buffered_size;
-    bool is_pooled; /* the parts in `sent` are those of pool.h */
+    size_t arriving_size; /* of a pooled hop: its part of the gathers' `reply_bytes` */
+    bool is_pooled;       /* the parts in `sent` are those of pool.h */
     bool is_watching;
     /* The proxy has closed the hop's sending side, so the member ends any blocking command. */
     bool is_ending;
@@ -276,6 +276,7 @@ struct proxy_gathers {
     struct list waiting; /* all that have not ended */
     struct list due;
     struct heap timers;
+    size_t reply_bytes; /* of all parts, also of those that have only begun to arrive */
 };
 
 /* The slots that this node serves in a gather, as of one generation of its permit. */

@@ -7,7 +7,11 @@
  * slot after the source has answered: a key may then be found twice, but never missed.
  *
  * Scores from each shard's own statistics could not be compared. So a ranked query takes one round
- * more, in which the shards only count. */
+ * more, in which the shards only count.
+ *
+ * A shard sends most of its rows without content. If some of those are on the page, the query is
+ * repeated, and each shard is told at which places it had the page's rows. That round is merged by
+ * itself, so its page is exact whatever has changed. */
 #include "base/error_text.h"
 #include "base/number.h"
 #include "index_format/record.h"
@@ -22,6 +26,10 @@
  * then repeated after a pause, for so long. */
 #define REPEAT_PAUSE_MS 20
 #define REPEAT_MAX_MS   2000
+/* Writes move the page, so windows have so many more rows at each end. If that was too few, they
+ * get so many times more. */
+#define MARGIN_FIRST  2
+#define MARGIN_FACTOR 8
 
 struct coordination {
     struct query_style style;
@@ -29,6 +37,8 @@ struct coordination {
     bool has_many_owners; /* although the index's name has a hash tag */
     bool has_counted;
     struct buffer statistics; /* the sums of that round */
+    struct buffer windows;    /* of struct member_window; empty until a page has lacked content */
+    uint64_t margin;          /* of those */
     /* Owned. The first asks the owners of the slots, and each other one a target. */
     struct gather **gathers;
     size_t gather_count;
@@ -66,6 +76,7 @@ void coordination_destroy(struct coordination *coordination)
     memory_free(coordination->parts);
     buffer_fini(&coordination->profiles);
     buffer_fini(&coordination->statistics);
+    buffer_fini(&coordination->windows);
     memory_free(coordination);
 }
 
@@ -93,11 +104,13 @@ static void ask(struct coordination *coordination, struct call *call, struct byt
     const struct query_style *style = &coordination->style;
     char dialect = (char)('0' + style->default_dialect), timeout[NUMBER_TEXT_MAX];
     bool may_count = request.reach == GATHER_PRIMARIES && !coordination->has_counted;
+    bool has_windows = coordination->windows.size > 0 && style->all_upgraded;
     int flags = style->is_flat * PART_IS_FLAT + style->is_profiled * PART_IS_PROFILED +
                 may_count * PART_MAY_COUNT + style->all_upgraded * PART_ALL_UPGRADED +
-                PART_TAKES_FAILURE_TIME;
+                PART_TAKES_FAILURE_TIME + has_windows * PART_HAS_WINDOWS;
+    size_t skip = PART_ARGUMENTS + has_windows;
     char flags_text[NUMBER_TEXT_MAX];
-    struct bytes *argv = memory_alloc((PART_ARGUMENTS + (size_t)call->argc) * sizeof(*argv));
+    struct bytes *argv = memory_alloc((skip + call->argc) * sizeof(*argv));
     argv[0] = BYTES("FT._PART");
     argv[1] = scope;
     argv[2] = bytes_of(&dialect, 1);
@@ -105,13 +118,14 @@ static void ask(struct coordination *coordination, struct call *call, struct byt
     argv[4] = bytes_of(flags_text, number_print(flags, flags_text));
     argv[5] =
         coordination->statistics.size > 0 ? buffer_bytes(&coordination->statistics) : BYTES_EMPTY;
-    memcpy(argv + PART_ARGUMENTS, call->argv, call->argc * sizeof(*argv));
-    argv[PART_ARGUMENTS] = bytes_text(call->command->name); /* the client's may be renamed */
+    if (has_windows) argv[PART_ARGUMENTS] = buffer_bytes(&coordination->windows);
+    memcpy(argv + skip, call->argv, call->argc * sizeof(*argv));
+    argv[skip] = bytes_text(call->command->name); /* the client's may be renamed */
     request.argv = argv;
-    request.argc = PART_ARGUMENTS + call->argc;
+    request.argc = (uint32_t)skip + call->argc;
     request.session = call->session;
     request.may_omit = coordination->may_omit;
-    request.is_slow = looks_like_knn(call);
+    request.is_slow = has_windows || looks_like_knn(call);
     size_t index = coordination->gather_count++;
     coordination->gathers = memory_realloc(coordination->gathers, (index + 1) * sizeof(void *));
     coordination->gathers[index] = gather_create(node_of(call), &request);
@@ -247,17 +261,48 @@ static void reply_info(const struct coordination *coordination, struct call *cal
     index_record_fini(&record);
 }
 
-static void reply_rows(const struct coordination *coordination, struct call *call)
+static void write_number(uint8_t bytes[4], uint64_t number)
+{
+    for (size_t i = 0; i < 4; i++) bytes[i] = (uint8_t)(number >> 8 * i);
+}
+
+static void set_windows(struct coordination *coordination, const struct part_window *windows)
+{
+    uint64_t margin = MAX(coordination->margin * MARGIN_FACTOR, MARGIN_FIRST);
+    coordination->margin = margin;
+    buffer_clear(&coordination->windows);
+    for (size_t i = 0; i < coordination->gather_count; i++) {
+        const struct gather *gather = coordination->gathers[i];
+        size_t count = gather_state(gather) == GATHER_DONE ? gather_part_count(gather) : 0;
+        for (size_t j = 0; j < count; j++, windows++) {
+            struct member_window window = { gather_part_at(gather, j).member, i > 0 };
+            write_number(window.from, windows->from - MIN(margin, windows->from));
+            write_number(window.to, windows->to + margin);
+            buffer_append(&coordination->windows, bytes_of(&window, sizeof(window)));
+        }
+    }
+}
+
+/* False: the call is not answered, and the shards are to be asked again. */
+static bool reply_rows(struct coordination *coordination, struct call *call)
 {
     struct merged_page page;
     bool has_tags = query_command_of(call) == READS_TAGS, is_flat = coordination->style.is_flat;
     parts_merge_rows(coordination->parts, coordination->part_count,
                      has_tags || coordination->gather_count > 1, &page);
-    if (has_tags)
+    bool is_whole = true;
+    for (size_t i = 0; !has_tags && i < page.count; i++) is_whole &= page.bodies[i].size > 0;
+    bool asks_again = !is_whole && coordination->margin < SEARCH_ROWS_MAX;
+    if (asks_again)
+        set_windows(coordination, page.windows);
+    else if (!is_whole)
+        reply_error(call, error_part_unreadable);
+    else if (has_tags)
         reply_merged_tags(call, &page, is_flat);
     else
         reply_merged_rows(call, &page, coordination->parts[0].page.width, is_flat);
-    memory_free(page.bodies);
+    merged_page_fini(&page);
+    return !asks_again;
 }
 
 /* ---- Aggregations ---- */
@@ -359,8 +404,9 @@ enum coordination_state coordination_step(struct coordination *coordination, str
         }
         if (coordination->gather_count == 1 && ask_targets(coordination, call)) continue;
         if (query_part_kind(call) == PART_AGGREGATION) return merge_aggregation(coordination, call);
-        (query_is_info(call) ? reply_info : reply_rows)(coordination, call);
-        return COORDINATION_ANSWERED;
+        if (query_is_info(call)) reply_info(coordination, call);
+        if (query_is_info(call) || reply_rows(coordination, call)) return COORDINATION_ANSWERED;
+        forget_parts(coordination);
     }
     return COORDINATION_SLEEPS;
 }

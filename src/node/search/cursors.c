@@ -165,6 +165,20 @@ static bool reply_next(struct call *call, struct search_cursor *cursor, uint64_t
     return true;
 }
 
+/* The new cursor is in the list already. No user may keep the others from having one. */
+static bool has_too_many(struct search_cursors *cursors, const struct search_cursor *added)
+{
+    size_t count = 0, bytes = 0;
+    LIST_EACH(&cursors->open, struct search_cursor, cursor, link)
+    {
+        if (cursor == added || !bytes_equal(cursor->user, added->user)) continue;
+        count++;
+        bytes += aggregation_workspace(cursor->aggregation)->bytes;
+    }
+    return cursors->count > SEARCH_CURSORS_MAX || count >= SEARCH_USER_CURSORS_MAX ||
+           bytes > cursors->quota.bytes_max / 2;
+}
+
 void cursors_reply(struct call *call, struct aggregation *aggregation,
                    const struct search_definition *definition, bool is_flat)
 {
@@ -179,7 +193,7 @@ void cursors_reply(struct call *call, struct aggregation *aggregation,
     struct search_error error;
     if (aggregation_end_slice(aggregation, true, &error) == SCAN_FAILED)
         reply_error(call, error.text);
-    else if (cursors->count > SEARCH_CURSORS_MAX && row_count > cursor->count)
+    else if (row_count > cursor->count && has_too_many(cursors, cursor))
         reply_error(call, error_too_many_cursors);
     else if (reply_next(call, cursor, cursor->count, is_flat))
         return;

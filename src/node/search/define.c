@@ -86,10 +86,13 @@ static enum change_outcome create(struct call *call, struct index_change *change
     if (definition == NULL) return CHANGE_REFUSED;
     struct search_catalog *catalog = index_catalog(call);
     bool is_allowed = index_permit(call, definition, ACL_WRITES);
-    if (is_allowed && catalog_count(catalog) < SEARCH_INDEXES_MAX)
+    int count_max = SEARCH_INDEXES_MAX;
+    /* Only for 0.6: it would drop further ones. */
+    if (!copies_are_upgraded(node_of(call))) count_max = 1000;
+    if (is_allowed && catalog_count(catalog) < (size_t)count_max)
         return made(call, catalog_add(catalog, (uint32_t)call->session->db, definition));
     search_definition_destroy(definition);
-    (void)search_fail(&change->error, "ERR a node may have at most %d indexes", SEARCH_INDEXES_MAX);
+    (void)search_fail(&change->error, "ERR a node may have at most %d indexes", count_max);
     return is_allowed ? CHANGE_REFUSED : CHANGE_ANSWERED;
 }
 

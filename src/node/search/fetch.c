@@ -281,7 +281,7 @@ static time_ms fetch_deadline(const struct node *node)
 
 static bool has_long_backfill(const struct node *node)
 {
-    if (catalog_lag(node->catalog).backfill_count == 0) return false;
+    if (catalog_lag(node->catalog)->backfill_count == 0) return false;
     size_t key_count = 0;
     for (uint32_t db = 0; db < keyspace_database_count(node->keyspace); db++)
         key_count += keyspace_count(node->keyspace, db);

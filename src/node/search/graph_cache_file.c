@@ -256,7 +256,7 @@ static time_ms rest_ms(const struct node *node, const struct graph_totals *total
     uint64_t times = totals->node_count / unsaved;
     time_ms rest = MAX((time_ms)(times * totals->bytes / REST_BYTES_PER_MS), REST_MIN_MS);
     bool is_changing = totals->change_count != cache->seen_change_count ||
-                       catalog_lag(node->catalog).graph_count > 0;
+                       catalog_lag(node->catalog)->graph_count > 0;
     return MAX(is_changing ? rest * CHANGING_REST_FACTOR : rest, cache->last_err ? RETRY_MS : 0);
 }
 
@@ -291,9 +291,9 @@ static void read_if_due(struct node *node)
 bool graph_cache_file_has_work(const struct node *node)
 {
     struct graph_totals totals = totals_of(node);
-    struct catalog_lag lag = catalog_lag(node->catalog);
+    const struct catalog_lag *lag = catalog_lag(node->catalog);
     return cache_of(node)->transfer != NULL ||
-           lag.graph_count + lag.backfill_count + lag.stale_count > 0 ||
+           lag->graph_count + lag->backfill_count + lag->stale_count > 0 ||
            (is_outdated(node, &totals) && !cache_of(node)->last_err);
 }
 

@@ -14,8 +14,14 @@
 #include "node/search/query.h"
 #include "search/stored.h"
 
+/* Most rows of a part are not on the merged page. So unless it is told which are, a shard sends
+ * only so much content: the first for the first pages, which mostly need no second round then. */
+#define EARLY_CONTENT_MAX MIB
+#define LATE_CONTENT_MAX  (64 * KIB)
+
 struct shard_part {
-    struct search_run *run; /* owned */
+    struct search_run *run;   /* owned */
+    struct rows_reply *reply; /* owned; of the run, or NULL */
     struct query_style style;
     struct part_page page;
     struct query_profile profile;
@@ -29,6 +35,7 @@ struct shard_part {
 static void shard_part_destroy(void *state)
 {
     struct shard_part *part = state;
+    rows_reply_destroy(part->reply);
     search_run_destroy(part->run);
     memory_free(part);
 }
@@ -118,6 +125,13 @@ static bool has_same_moves(struct call *call, const struct shard_part *part)
 
 /* ---- The part ---- */
 
+static bool has_windows(const struct call *call)
+{
+    int64_t flags;
+    return number_parse(call_arg(call, 4), &flags) && flags & PART_HAS_WINDOWS &&
+           call->argc > PART_ARGUMENTS + 2;
+}
+
 static bool read_style(const struct call *call, struct shard_part *part)
 {
     struct query_style *style = &part->style;
@@ -137,8 +151,8 @@ static bool read_style(const struct call *call, struct shard_part *part)
 }
 
 /* False: the call is answered. */
-static bool read_scope(struct call *call, const struct search_definition *definition,
-                       struct shard_part *part)
+static bool read_scope(struct call *call, const struct call *inner,
+                       const struct search_definition *definition, struct shard_part *part)
 {
     struct bytes scope = call_arg(call, 1);
     part->is_imported = scope.size == sizeof(part->slots);
@@ -150,7 +164,7 @@ static bool read_scope(struct call *call, const struct search_definition *defini
     } else if (!bytes_equal(scope, BYTES(PART_SCOPE_WHOLE))) {
         reply_syntax_error(call);
         return false;
-    } else if (slot >= 0 && slot == index_name_slot(call, call_arg(call, PART_ARGUMENTS + 1))) {
+    } else if (slot >= 0 && slot == index_name_slot(call, call_arg(inner, 1))) {
         part->slots = (struct slot_set){ 0 };
         slot_set_add(&part->slots, (unsigned)slot);
     } else {
@@ -169,7 +183,7 @@ static bool begin(struct call *call, struct call *inner, struct shard_part *part
     }
     if (index_find(inner, call_arg(inner, 1)) == NULL && indexes_are_awaited(call)) return false;
     struct catalog_entry *entry = query_find_index(inner);
-    if (entry == NULL || !read_scope(call, catalog_definition(entry), part)) return false;
+    if (entry == NULL || !read_scope(call, inner, catalog_definition(entry), part)) return false;
     if (TEST_HOOK(node_of(call)->debug->parts_count_all_slots))
         memset(&part->slots, 0xff, sizeof(part->slots));
     if (part->style.is_profiled) part->profile.ticks = node_of(call)->options.ticks;
@@ -178,6 +192,7 @@ static bool begin(struct call *call, struct call *inner, struct shard_part *part
     if (part->run == NULL) return false;
     part->only_counts = part->only_counts && search_run_count_terms(part->run);
     search_run_set_statistics(part->run, call_arg(call, 5));
+    if (has_windows(call)) search_run_leave_uncounted(part->run);
     if (search_run_aggregation(part->run) != NULL) {
         bool has_moves = find_moving_slots(call, part, &part->loose_slots);
         aggregation_make_part(search_run_aggregation(part->run),
@@ -188,8 +203,40 @@ static bool begin(struct call *call, struct call *inner, struct shard_part *part
     return true;
 }
 
-static void reply_result(struct call *inner, const struct shard_part *part)
+static uint64_t number_of(const uint8_t bytes[4])
 {
+    return bytes[0] | bytes[1] << 8 | bytes[2] << 16 | (uint64_t)bytes[3] << 24;
+}
+
+static struct rows_part choose_content(const struct call *call, const struct shard_part *part)
+{
+    struct rows_part content = { .window.to = UINT64_MAX, .size_max = SIZE_MAX };
+    /* Only for 0.6: it asks once, and needs the content of all rows. */
+    if (!part->style.all_upgraded || !search_run_request(part->run)->has_content) return content;
+    struct bytes list = has_windows(call) ? call_arg(call, PART_ARGUMENTS) : BYTES_EMPTY;
+    const struct member_window *windows = (const void *)list.data;
+    for (size_t i = 0; i < list.size / sizeof(*windows); i++) {
+        if (windows[i].is_imported != part->is_imported ||
+            !node_id_equal(&windows[i].member, cluster_peer_id(node_of(call)->cluster, 0)))
+            continue;
+        content.window =
+            (struct part_window){ number_of(windows[i].from), number_of(windows[i].to) };
+        return content;
+    }
+    const struct part_page *page = &part->page;
+    bool is_alone = !part->is_imported && (!engine_permit(call->engine)->is_sharded ||
+                                           bytes_equal(call_arg(call, 1), BYTES(PART_SCOPE_WHOLE)));
+    if (is_alone)
+        content.window = (struct part_window){ page->offset, page->offset + page->limit };
+    else
+        content.size_max = page->offset <= page->limit ? EARLY_CONTENT_MAX : LATE_CONTENT_MAX;
+    return content;
+}
+
+/* False: the reply needs another slice. */
+static bool reply_result(const struct call *call, struct call *inner, struct shard_part *part)
+{
+    bool is_answered = true;
     const struct catalog_entry *entry = search_run_entry(part->run);
     struct buffer moves = { 0 }, record = { 0 };
     write_moves(inner, part, &moves);
@@ -201,6 +248,7 @@ static void reply_result(struct call *inner, const struct shard_part *part)
     /* Only for 0.6: the coordinator may not have heard of such a shard yet. Its part then differs
      * from this one, and the query is repeated. */
     if (part->style.all_upgraded) head.digest = ~head.digest;
+    if (!part->style.all_upgraded) head.profile.clause_count = 0; /* Only for 0.6 */
     if (head.kind == PART_AGGREGATION || head.kind == PART_INFO)
         stored_write(entry, INDEX_LOAD, &record);
     head.record = buffer_bytes(&record);
@@ -221,10 +269,14 @@ static void reply_result(struct call *inner, const struct shard_part *part)
     } else if (query_command_of(inner) == READS_TAGS) {
         reply_tags(inner, part->run, part->style.is_flat, &head);
     } else {
-        reply_search_rows(inner, part->run, &part->style, &head);
+        struct rows_part rows = choose_content(call, part);
+        rows.head = &head;
+        is_answered = reply_search_rows(inner, part->run, &part->style, &rows, &part->reply);
+        profile_charge(&part->profile, STAGE_REPLYING);
     }
     buffer_fini(&moves);
     buffer_fini(&record);
+    return is_answered;
 }
 
 /* Runs one slice. RUN_DONE and RUN_FAILED: the call is answered. */
@@ -233,15 +285,15 @@ static enum run_state step(struct call *call, struct call *inner, struct shard_p
     profile_begin_slice(&part->profile);
     if (part->run == NULL && !begin(call, inner, part)) return RUN_FAILED;
     if (!has_slots(call, part) || !has_same_moves(call, part)) return RUN_FAILED;
-    enum run_state state = query_advance(inner, part->run);
-    if (state == RUN_DONE) reply_result(inner, part);
-    return state;
+    enum run_state state = query_advance(inner, part->run, part->style.timeout_ms);
+    return state == RUN_DONE && !reply_result(call, inner, part) ? RUN_MORE : state;
 }
 
 void ft_part(struct call *call)
 {
     struct call inner;
-    if (!gather_admit(call) || !index_inner_call(call, PART_ARGUMENTS, &inner)) return;
+    if (!gather_admit(call) || !index_inner_call(call, PART_ARGUMENTS + has_windows(call), &inner))
+        return;
     struct shard_part *part = call_yielded_state(call);
     if (part == NULL) part = memory_alloc_zero(sizeof(*part));
     enum run_state state = step(call, &inner, part);
@@ -251,7 +303,7 @@ void ft_part(struct call *call)
                    &(struct yield){ .state = part,
                                     .destroy = shard_part_destroy,
                                     .deadline_ms = query_deadline_ms(call, part->style.timeout_ms),
-                                    .is_idle = state == RUN_WAITS });
+                                    .is_idle = query_is_idle(call, state) });
     else if (call_yielded_state(call) == NULL)
         shard_part_destroy(part);
 }

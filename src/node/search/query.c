@@ -16,6 +16,7 @@ struct query {
     /* At most one of these two is set. Both are owned. */
     struct search_run *run;
     struct coordination *coordination;
+    struct rows_reply *reply; /* owned; of the run, or NULL */
     struct query_style style;
     struct query_profile profile;
     uint64_t began_ticks; /* of FT.HYBRID, whose reply has its time */
@@ -26,6 +27,7 @@ struct query {
 static void query_destroy(void *state)
 {
     struct query *query = state;
+    rows_reply_destroy(query->reply);
     search_run_destroy(query->run);
     coordination_destroy(query->coordination);
     memory_free(query);
@@ -110,7 +112,9 @@ static bool suits_older_shards(struct call *call, struct query_style *style)
 /* False: the call is answered. */
 static bool begin_coordination(struct call *call, struct query *query)
 {
+    rows_reply_destroy(query->reply);
     search_run_destroy(query->run);
+    query->reply = NULL;
     query->run = NULL;
     if (!query->style.all_upgraded && !suits_older_shards(call, &query->style)) return false;
     enum query_command command = query_command_of(call);
@@ -150,11 +154,12 @@ static void reply_own_info(struct call *call, const struct catalog_entry *entry)
     memory_free(aliases);
 }
 
-static void reply_own(struct call *call, const struct query *query)
+/* False: the reply needs another slice. */
+static bool reply_own(struct call *call, struct query *query)
 {
     const struct catalog_entry *entry = search_run_entry(query->run);
     switch (query_command_of(call)) {
-    case READS_ROWS: reply_search_rows(call, query->run, &query->style, NULL); break;
+    case READS_ROWS: return reply_search_rows(call, query->run, &query->style, NULL, &query->reply);
     case READS_AGGREGATION:
         cursors_reply(call, search_run_take_aggregation(query->run), catalog_definition(entry),
                       query->style.is_flat);
@@ -166,6 +171,7 @@ static void reply_own(struct call *call, const struct query *query)
         break;
     case READS_NOTHING: ensure_unreachable();
     }
+    return true;
 }
 
 /* Runs one slice. False: the call is answered. */
@@ -181,15 +187,16 @@ static bool step(struct call *call, struct query *query, struct yield *yield)
         return state != COORDINATION_ANSWERED;
     }
     if (query->run == NULL && !begin_run(call, query)) return false;
-    enum run_state state = query_advance(call, query->run);
-    yield->is_idle = state == RUN_WAITS;
+    enum run_state state = query_advance(call, query->run, query->style.timeout_ms);
+    yield->is_idle = query_is_idle(call, state);
     if (state == RUN_FAILED) return false;
-    if (state != RUN_DONE && call_may_yield(call)) return true;
-    if (state != RUN_DONE)
-        reply_error(call, error_index_not_built);
-    else
-        reply_own(call, query);
-    return false;
+    if (state == RUN_DONE) {
+        bool is_answered = reply_own(call, query);
+        profile_charge(&query->profile, STAGE_REPLYING);
+        return !is_answered;
+    }
+    if (!call_may_yield(call)) reply_error(call, error_index_not_built);
+    return call_may_yield(call);
 }
 
 /* `inner` is the call itself, or the query that FT.PROFILE carries. The query belongs to the engine

@@ -57,8 +57,10 @@ struct search_request *query_request_create(struct call *call,
 struct search_run *query_run_create(struct call *call, struct catalog_entry *entry,
                                     struct query_style *style, const uint8_t *slots,
                                     struct part_page *page);
-/* Runs one slice. RUN_FAILED: the call is answered. */
-enum run_state query_advance(struct call *call, struct search_run *run);
+/* Runs one slice, or in a transaction or script all of them. RUN_FAILED: the call is answered. */
+enum run_state query_advance(struct call *call, struct search_run *run, time_ms timeout_ms);
+/* Whether a call whose run is in this state should have a pause before its next slice. */
+bool query_is_idle(const struct call *call, enum run_state state);
 time_ms query_deadline_ms(const struct call *call, time_ms timeout_ms);
 
 /* ---- coordinate.c ---- */
@@ -88,13 +90,13 @@ struct shard_profiles coordination_profiles(const struct coordination *coordinat
 
 /* ---- part.c ----
  *
- *     FT._PART scope default-dialect timeout-ms flags statistics command index [argument ...]
+ *     FT._PART scope default-dialect timeout-ms flags statistics [windows] command index ...
  *
  * The scope is one of two words, or a struct slot_set of slots that the shard imports. */
 
 #define PART_SCOPE_OWNED "owned" /* the slots that the shard has */
 #define PART_SCOPE_WHOLE "whole" /* the same, if the index has one owner */
-#define PART_ARGUMENTS   6       /* before the client's command */
+#define PART_ARGUMENTS   6       /* before the client's command, without the windows */
 enum part_flag {
     PART_IS_FLAT = 1,
     PART_IS_PROFILED = 2,
@@ -104,6 +106,14 @@ enum part_flag {
     PART_ALL_UPGRADED = 8, /* Only for 0.6: it ignores this flag */
     /* Only for 0.6: the coordinator can read the time of a failure, whatever other members run. */
     PART_TAKES_FAILURE_TIME = 16,
+    PART_HAS_WINDOWS = 32, /* a list of struct member_window follows the statistics */
+};
+
+/* The rows that a member is to send with their content. A number has its lowest byte first. */
+struct member_window {
+    struct node_id member;
+    uint8_t is_imported; /* it is for the member's part of the slots that it imports */
+    uint8_t from[4], to[4];
 };
 
 /* A part's `moves` are a list of these. */
@@ -114,9 +124,22 @@ struct part_move {
 
 /* ---- Replies ---- */
 
-/* The run must be done. With `part`, which needs only its head, the reply is that part. */
-void reply_search_rows(struct call *call, const struct search_run *run,
-                       const struct query_style *style, struct query_part *part);
+/* The reply with the rows of a run, while it takes several slices. */
+struct rows_reply;
+void rows_reply_destroy(struct rows_reply *reply); /* NULL is allowed */
+
+/* What a shard sends of its rows. */
+struct rows_part {
+    struct query_part *head;
+    struct part_window window; /* the rows that get their content */
+    size_t size_max;           /* once those have so many bytes, no further one does */
+};
+
+/* The run must be done. With `part`, the reply is that part. False: the call has not been answered,
+ * and must step the run and come again in its next slice. `*reply` is NULL at first. */
+bool reply_search_rows(struct call *call, const struct search_run *run,
+                       const struct query_style *style, const struct rows_part *part,
+                       struct rows_reply **reply);
 void reply_merged_rows(struct call *call, const struct merged_page *page, size_t width,
                        bool is_flat);
 size_t reply_size_max(const struct call *call);

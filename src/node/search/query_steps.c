@@ -1,5 +1,7 @@
 /* The steps of a query on this node's own index, whether for a client or as a shard's part. */
 #include "engine/wait/yield.h"
+#include "node/core/state.h"
+#include "node/core/switches.h"
 #include "node/search/cursors.h"
 #include "node/search/query.h"
 #include "node/search/upgrade.h"
@@ -7,6 +9,8 @@
 
 /* The work of one slice: about 0.1 ms. */
 #define SLICE_WORK 10000
+/* The same while the simulator has queries crawl. */
+#define CRAWL_WORK 60
 
 int64_t command_slice_work(const struct call *call)
 {
@@ -17,6 +21,7 @@ enum run_state query_step(const struct call *call, struct search_run *run, int64
                           struct search_error *error)
 {
     catalog_set_failure_time(index_catalog(call), call_wall_us(call));
+    if (!call_may_yield(call)) search_run_forbid_waits(run);
     enum run_state state = RUN_MORE;
     while (state == RUN_MORE && *work > 0) state = search_run_step(run, call->wall_ms, work, error);
     /* SWAPDB ends a run, since the client may have no right to the other database. */
@@ -142,12 +147,36 @@ struct search_run *query_run_create(struct call *call, struct catalog_entry *ent
     return search_run_create(index_catalog(call), entry, request, slots);
 }
 
-enum run_state query_advance(struct call *call, struct search_run *run)
+static bool crawls(const struct call *call)
+{
+    return TEST_HOOK(node_of(call)->debug->queries_crawl);
+}
+
+bool query_is_idle(const struct call *call, enum run_state state)
+{
+    return state == RUN_WAITS || crawls(call);
+}
+
+static enum run_state run_slice(struct call *call, struct search_run *run)
 {
     struct search_error error;
-    int64_t work = command_slice_work(call);
+    int64_t work = crawls(call) ? CRAWL_WORK : SLICE_WORK;
     enum run_state state = query_step(call, run, &work, &error);
     if (state == RUN_FAILED) reply_error(call, error.text);
+    return state;
+}
+
+enum run_state query_advance(struct call *call, struct search_run *run, time_ms timeout_ms)
+{
+    enum run_state state = run_slice(call, run);
+    if (state == RUN_MORE && !call_may_yield(call)) {
+        uint64_t start_ticks = node_of(call)->options.ticks();
+        /* What is replayed has run once, and must have the same effect again. */
+        while (state == RUN_MORE)
+            state = call_is_replayed(call) || call_may_go_on(call, start_ticks, timeout_ms)
+                        ? run_slice(call, run)
+                        : RUN_FAILED;
+    }
     /* FT.INFO shows the progress of a backfill, so it does not wait for one. */
     if (state == RUN_WAITS && query_is_info(call)) state = RUN_DONE;
     /* A reply is never sent on an earlier slice's permission. */

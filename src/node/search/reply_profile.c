@@ -47,11 +47,25 @@ static void write_iterators(struct call *call, const struct query_profile *profi
     reply_integer(call, (int64_t)profile->match_count);
 }
 
+static void write_clauses(struct call *call, const struct query_profile *profile, bool is_flat)
+{
+    write_name(call, "Slowest clauses", is_flat);
+    reply_array(call, profile->clause_count);
+    for (size_t i = 0; i < profile->clause_count; i++) {
+        const struct clause_time *clause = &profile->clauses[i];
+        (is_flat ? reply_array : reply_map)(call, is_flat ? 4 : 2);
+        reply_simple(call, "Clause");
+        reply_bytes(call, bytes_of(clause->text, clause->size));
+        reply_simple(call, "Time");
+        write_ms(call, clause->time_ns);
+    }
+}
+
 /* The caller appends `more_count` entries. */
 static void write_profile(struct call *call, const struct query_profile *profile, size_t more_count,
                           bool is_flat)
 {
-    (is_flat ? reply_array : reply_map)(call, 8 + takes_only_numbers(call) + more_count);
+    (is_flat ? reply_array : reply_map)(call, 9 + more_count);
     write_time(call, "Total profile time", profile->elapsed_ns, is_flat);
     write_time(call, "Parsing time", profile->stage_ns[STAGE_PARSING], is_flat);
     write_time(call, "Pipeline creation time", profile->stage_ns[STAGE_PLANNING], is_flat);
@@ -60,6 +74,7 @@ static void write_profile(struct call *call, const struct query_profile *profile
     write_time(call, "Reply time", profile->stage_ns[STAGE_REPLYING], is_flat);
     write_time(call, "Indexing time", profile->stage_ns[STAGE_INDEXING], is_flat);
     write_count(call, "Slices", profile->slice_count, is_flat);
+    if (!takes_only_numbers(call)) write_clauses(call, profile, is_flat);
 }
 
 static void add_profile(struct query_profile *sum, const struct query_profile *part)
@@ -67,6 +82,10 @@ static void add_profile(struct query_profile *sum, const struct query_profile *p
     for (size_t i = 0; i < STAGE_COUNT; i++) sum->stage_ns[i] += part->stage_ns[i];
     sum->slice_count += part->slice_count;
     sum->match_count += part->match_count;
+    for (size_t i = 0; i < part->clause_count; i++) {
+        const struct clause_time *clause = &part->clauses[i];
+        profile_add_clause(sum, bytes_of(clause->text, clause->size), clause->time_ns);
+    }
 }
 
 void reply_profile(struct call *call, struct output_mark start, const struct query_profile *own,

@@ -1,10 +1,11 @@
 /* The reply of FT.SEARCH: the total, and for each row its key and the values that were asked for.
  *
- * The reply is written in one step, so that each row still matches when it is read. Its size has a
- * limit, because RETURN can name one large value many times. So has the number of its values,
- * because a missing one takes time too. */
+ * The rows are written in slices, into an output of their own, since the client may get an error
+ * instead. Their size has a limit, because RETURN can name one large value many times. So has the
+ * number of their values, because a missing one takes time too. */
 #include "base/error_text.h"
 #include "base/number.h"
+#include "engine/wait/yield.h"
 #include "node/search/query.h"
 #include "search/highlight.h"
 #include "types/hash.h"
@@ -19,6 +20,11 @@
 #define PATH_WORK 256
 /* So much work of a JSON path counts as one more value. */
 #define PATH_WORK_PER_VALUE 8
+/* A slice writes rows for about 0.4 ms. These give the work of a row, a value and bytes. */
+#define SLICE_WORK     40000
+#define ROW_WORK       30
+#define VALUE_WORK     8
+#define BYTES_PER_WORK 32
 
 enum column_kind { COLUMN_ABSENT, COLUMN_KEY, COLUMN_DISTANCE, COLUMN_FIELD, COLUMN_PATH };
 
@@ -34,10 +40,11 @@ struct result_column {
 };
 
 struct result_page {
-    struct call *call;
+    struct call *call; /* of the present slice; it writes to the rows' output */
     const struct search_request *request;
     const struct search_definition *definition;
-    uint32_t db;
+    const struct search_scope *scope;
+    time_ms wall_ms; /* of the query's moment */
     bool is_flat;
     bool has_all_matches;          /* of a JSON path, as an array: from dialect 3 on */
     bool has_all_fields;           /* of a hash, after the columns */
@@ -246,7 +253,7 @@ static size_t write_column(struct result_page *page, const struct result_column 
         write_distance(call, row->distances[column->distance_index]);
         return 1;
     case COLUMN_FIELD:
-        if (!hash_find(entry_value(entry), column->field, call->wall_ms, &item)) return 0;
+        if (!hash_find(entry_value(entry), column->field, page->wall_ms, &item)) return 0;
         return write_item(page, column->name, &item, column->marked);
     case COLUMN_PATH: return write_path(page, column, entry_value(entry));
     }
@@ -266,7 +273,7 @@ static size_t write_all_fields(struct result_page *page, const struct hash *hash
     struct hash_walk walk = { 0 };
     struct hash_item item;
     size_t count = 0;
-    while (hash_walk_next(hash, &walk, page->call->wall_ms, &item) && goes_on(page)) {
+    while (hash_walk_next(hash, &walk, page->wall_ms, &item) && goes_on(page)) {
         page->value_count++;
         if (is_column(page, item.field)) continue;
         count +=
@@ -285,8 +292,8 @@ static void write_content(struct result_page *page, const struct search_row *row
         page->path_work +=
             json_work_allowed(json_document_size(entry_value(entry))) - json_work_allowed(0);
     if (page->highlighter != NULL) {
-        const char *language = search_document_read_language(&page->document, page->definition,
-                                                             entry, page->call->wall_ms);
+        const char *language =
+            search_document_read_language(&page->document, page->definition, entry, page->wall_ms);
         highlighter_set_language(page->highlighter, language);
     }
     page->value_count += page->column_count;
@@ -308,7 +315,7 @@ static void write_field_sort_key(struct result_page *page, const struct entry *e
     const struct search_field *field = &page->definition->fields[index];
     struct search_document *document = &page->document;
     enum document_result result =
-        search_document_read_field(document, page->definition, entry, index, call->wall_ms);
+        search_document_read_field(document, page->definition, entry, index, page->wall_ms);
     if (result != DOCUMENT_READ || document->value_count == 0) {
         reply_null(call);
     } else if (field->type == FIELD_NUMERIC) {
@@ -340,30 +347,23 @@ static void write_sort_key(struct result_page *page, const struct search_row *ro
 
 /* ---- Rows ---- */
 
-/* A key whose content is sent counts as read, so eviction sees that it is in use. */
-static const struct entry *find_entry(const struct result_page *page, struct bytes name)
-{
-    struct call *call = page->call;
-    struct key key = keyspace_key(call->keyspace, page->db, name);
-    const struct entry *entry = page->request->has_content
-                                    ? keyspace_find_for_read(call->keyspace, call->access, &key)
-                                    : keyspace_peek(call->keyspace, call->access, &key);
-    ensure(entry != NULL);
-    ensure(entry_type(entry) == (page->definition->is_json ? VALUE_JSON : VALUE_HASH));
-    return entry;
-}
-
 static void write_label(struct result_page *page, const char *name)
 {
     if (!page->is_flat) reply_simple(page->call, name);
 }
 
-static void write_row(struct result_page *page, const struct search_row *row)
+/* False: the query has to begin anew. */
+static bool write_row(struct result_page *page, const struct search_row *row)
 {
     struct call *call = page->call;
     const struct search_request *request = page->request;
-    bool reads_key = request->has_sort_keys || request->has_content;
-    const struct entry *entry = reads_key ? find_entry(page, row->key) : NULL;
+    const struct entry *entry = NULL;
+    if (request->has_sort_keys || request->has_content) {
+        /* A key whose content is sent counts as read, so eviction sees that it is in use. */
+        entry =
+            search_scope_find(page->scope, row->key, request->has_content ? call->access : NULL);
+        if (entry == NULL) return false;
+    }
     if (!page->is_flat) reply_map(call, 1 + search_request_row_width(request));
     write_label(page, "id");
     reply_bytes(call, row->key);
@@ -379,9 +379,10 @@ static void write_row(struct result_page *page, const struct search_row *row)
         write_label(page, "extra_attributes");
         write_content(page, row, entry);
     }
-    if (page->is_flat) return;
+    if (page->is_flat) return true;
     reply_simple(call, "values");
     reply_array(call, 0);
+    return true;
 }
 
 /* ---- The page ---- */
@@ -411,54 +412,6 @@ void reply_page_tail(struct call *call, bool is_flat, uint64_t total)
     reply_array(call, 0);
 }
 
-static void write_page(struct result_page *page, const struct search_scan *scan)
-{
-    size_t count = search_scan_row_count(scan);
-    size_t width = search_request_row_width(page->request);
-    reply_page_head(page->call, page->is_flat, search_scan_total(scan), count, width);
-    for (size_t i = 0; i < count && goes_on(page); i++) {
-        struct search_row row = search_scan_row_at(scan, i);
-        write_row(page, &row);
-    }
-    reply_page_tail(page->call, page->is_flat, search_scan_total(scan));
-}
-
-/* A part is one bulk string, which no node has to parse. The rows are written first, as for the
- * client, since what stands before them has their sizes. */
-static void write_part(struct result_page *page, const struct search_scan *scan,
-                       struct query_part *part)
-{
-    struct output *output = page->call->writer->output;
-    struct output_mark start = output_mark(output);
-    struct buffer head = { 0 };
-    part->total = search_scan_total(scan);
-    part->row_count = search_scan_row_count(scan);
-    buffer_reserve(&head, 256 + 64 * part->row_count);
-    part_write(part, &head);
-    for (size_t i = 0; i < part->row_count && goes_on(page); i++) {
-        struct search_row row = search_scan_row_at(scan, i);
-        size_t size_before = output->size;
-        write_row(page, &row);
-        part_write_row(&row, output->size - size_before, &head);
-    }
-    if (part->profile.ticks != NULL) {
-        /* The time of the rows is known only now. The head keeps its size. */
-        size_t head_size = head.size;
-        profile_charge(&part->profile, STAGE_REPLYING);
-        head.size = 0;
-        part_write(part, &head);
-        head.size = head_size;
-    }
-    output_insert(output, start, buffer_bytes(&head));
-    char line[NUMBER_TEXT_MAX + 3] = "$";
-    size_t size = 1 + number_print_unsigned(output->size - start.size, line + 1);
-    line[size++] = '\r';
-    line[size++] = '\n';
-    output_insert(output, start, bytes_of(line, size));
-    output_append(output, BYTES("\r\n"));
-    buffer_fini(&head);
-}
-
 size_t reply_size_max(const struct call *call)
 {
     size_t memory_max = engine_settings(call->engine)->memory_max;
@@ -467,8 +420,20 @@ size_t reply_size_max(const struct call *call)
     return MAX(memory_max != 0 ? MIN(size, memory_max) : size, REPLY_SIZE_MIN);
 }
 
-static void page_fini(struct result_page *page)
+struct rows_reply {
+    struct result_page page;
+    uint64_t attempt; /* of the run */
+    size_t row_at;
+    struct output rows;
+    struct buffer part_rows; /* what a part says of each row before their bodies */
+    struct session *session; /* borrowed; both count as its memory between slices */
+    size_t held_bytes;
+};
+
+void rows_reply_destroy(struct rows_reply *reply)
 {
+    if (reply == NULL) return;
+    struct result_page *page = &reply->page;
     for (size_t i = 0; i < page->column_count; i++) json_path_fini(&page->columns[i].own_path);
     memory_free(page->columns);
     buffer_fini(&page->text);
@@ -476,35 +441,122 @@ static void page_fini(struct result_page *page)
     search_document_fini(&page->document);
     highlighter_destroy(page->highlighter);
     buffer_fini(&page->marked_text);
+    output_fini(&reply->rows);
+    buffer_fini(&reply->part_rows);
+    reply->session->held_bytes -= reply->held_bytes;
+    memory_free(reply);
 }
 
-void reply_search_rows(struct call *call, const struct search_run *run,
-                       const struct query_style *style, struct query_part *part)
+static struct rows_reply *rows_reply_create(struct call *call, const struct search_run *run,
+                                            const struct query_style *style)
 {
     unsigned dialect = search_run_request(run)->dialect;
-    struct output *output = call->writer->output;
-    const struct catalog_entry *entry = search_run_entry(run);
-    struct result_page page = {
-        .call = call,
-        .request = search_run_request(run),
-        .definition = catalog_definition(entry),
-        .db = catalog_db(entry),
-        .is_flat = style->is_flat,
-        .has_all_matches = (dialect != 0 ? dialect : style->default_dialect) >= 3,
-        .output_max = output_memory(output) + reply_size_max(call),
-        .path_work = json_work_allowed(0),
+    struct rows_reply *reply = memory_alloc(sizeof(*reply));
+    *reply = (struct rows_reply){
+        .page = { .request = search_run_request(run),
+                  .definition = catalog_definition(search_run_entry(run)),
+                  .scope = search_run_scope(run),
+                  .wall_ms = search_run_scope(run)->wall_ms,
+                  .is_flat = style->is_flat,
+                  .has_all_matches = (dialect != 0 ? dialect : style->default_dialect) >= 3,
+                  .output_max = reply_size_max(call),
+                  .path_work = json_work_allowed(0) },
+        .attempt = search_run_attempt(run),
+        .session = call->session,
     };
-    if (page.request->has_content) plan_columns(&page);
-    struct output_mark start = output_mark(output);
-    if (part != NULL)
-        write_part(&page, search_run_scan(run), part);
-    else
-        write_page(&page, search_run_scan(run));
-    if (!goes_on(&page)) {
-        output_rewind(output, start);
-        reply_error(call, page.error);
+    if (reply->page.request->has_content) plan_columns(&reply->page);
+    return reply;
+}
+
+/* It only rises. */
+static int64_t work_done(const struct rows_reply *reply)
+{
+    const struct result_page *page = &reply->page;
+    size_t size = reply->rows.memory + reply->part_rows.size;
+    return (int64_t)(ROW_WORK * reply->row_at + VALUE_WORK * page->value_count +
+                     size / BYTES_PER_WORK) +
+           highlighter_work_done(page->highlighter);
+}
+
+/* False: some rows are left, and there is no error. */
+static bool write_rows(struct rows_reply *reply, const struct search_scan *scan,
+                       const struct rows_part *part, bool may_stop)
+{
+    int64_t work_end = work_done(reply) + SLICE_WORK;
+    while (goes_on(&reply->page) && reply->row_at < search_scan_row_count(scan)) {
+        if (may_stop && work_done(reply) >= work_end) return false;
+        size_t at = reply->row_at++, size_before = reply->rows.size;
+        struct search_row row = search_scan_row_at(scan, at);
+        bool has_body = part == NULL || (at >= part->window.from && at < part->window.to &&
+                                         size_before < part->size_max);
+        if (has_body && !write_row(&reply->page, &row)) {
+            ensure(may_stop);
+            return false;
+        }
+        if (part != NULL) part_write_row(&row, reply->rows.size - size_before, &reply->part_rows);
     }
-    page_fini(&page);
+    return true;
+}
+
+/* A part is one bulk string, which no node has to parse. */
+static void finish_part(struct call *call, struct rows_reply *reply, uint64_t total,
+                        struct query_part *part)
+{
+    struct output *output = call->writer->output;
+    struct buffer head = { 0 };
+    part->total = total;
+    part->row_count = reply->row_at;
+    profile_charge(&part->profile, STAGE_REPLYING);
+    part_write(part, &head);
+    char line[NUMBER_TEXT_MAX + 1] = "$";
+    size_t size = head.size + reply->part_rows.size + reply->rows.size;
+    output_append(output, bytes_of(line, 1 + number_print_unsigned(size, line + 1)));
+    output_append(output, BYTES("\r\n"));
+    output_append(output, buffer_bytes(&head));
+    if (reply->row_at > 0) output_append(output, buffer_bytes(&reply->part_rows));
+    output_take(output, &reply->rows);
+    output_append(output, BYTES("\r\n"));
+    buffer_fini(&head);
+}
+
+static void finish_page(struct call *call, struct rows_reply *reply, uint64_t total)
+{
+    const struct result_page *page = &reply->page;
+    reply_page_head(call, page->is_flat, total, reply->row_at,
+                    search_request_row_width(page->request));
+    output_take(call->writer->output, &reply->rows);
+    reply_page_tail(call, page->is_flat, total);
+}
+
+bool reply_search_rows(struct call *call, const struct search_run *run,
+                       const struct query_style *style, const struct rows_part *part,
+                       struct rows_reply **place)
+{
+    if (*place == NULL || (*place)->attempt != search_run_attempt(run)) {
+        rows_reply_destroy(*place);
+        *place = rows_reply_create(call, run, style);
+    }
+    struct rows_reply *reply = *place;
+    struct resp_writer writer = *call->writer;
+    struct call writing = *call;
+    writer.output = &reply->rows;
+    writing.writer = &writer;
+    reply->page.call = &writing;
+    const struct search_scan *scan = search_run_scan(run);
+    bool is_done = write_rows(reply, scan, part, call_may_yield(call));
+    reply->page.call = NULL;
+
+    size_t held_bytes = is_done ? 0 : output_memory(&reply->rows) + reply->part_rows.capacity;
+    call->session->held_bytes += held_bytes - reply->held_bytes;
+    reply->held_bytes = held_bytes;
+    if (!is_done) return false;
+    if (reply->page.error != NULL)
+        reply_error(call, reply->page.error);
+    else if (part != NULL)
+        finish_part(call, reply, search_scan_total(scan), part->head);
+    else
+        finish_page(call, reply, search_scan_total(scan));
+    return true;
 }
 
 void reply_merged_rows(struct call *call, const struct merged_page *page, size_t width,

@@ -1,14 +1,12 @@
-/* The service of search: how much of the event loop the indexes get, and when writers wait.
- *
- * Indexing has a snapshot's kind of budget, with shares that grow with the need. A replica's stream
- * never waits for it, since that would delay a failover. It need not: its primary's writers wait,
- * and however often a key is written, it is stale only once. */
+/* The service of search: how much of the event loop the indexes get. Indexing has a snapshot's kind
+ * of budget, with shares that grow with the need. */
 #include "node/search/search.h"
 
 #include "base/log.h"
 #include "engine/room.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
+#include "node/search/writers.h"
 #include "node/snapshot/job.h"
 #include "node/snapshot/job_budget.h"
 #include "search/catalog.h"
@@ -24,14 +22,16 @@
  * its limit, and must get its indexes back when it restarts. */
 #define SLACK_PART 10
 #define SLACK_MIN  ((size_t)MIB)
+/* The old values for queries take at most this part of maxmemory, beside it. */
+#define OLD_VALUES_PART 4
 
 struct search_work {
     struct job_budget budget;
     bool has_budget;   /* the last turn had work too */
     uint64_t commands; /* the engine's count at the last turn */
     int64_t fixed_work;
-    bool is_overloaded;
-    bool has_warned; /* of a pause of the present backfills */
+    uint64_t release_count; /* see writers_review */
+    bool has_warned;        /* of a pause of the present backfills */
     bool was_replica;
     time_ms warming_until_ms; /* 0: the node is not warming */
 };
@@ -59,6 +59,7 @@ void search_set_graph_minimum(struct node *node, size_t vector_count)
 static void search_init(struct node *node)
 {
     node->catalog = catalog_create(node->keyspace);
+    catalog_listen(node->catalog, writers_note_lag, node);
     search_of(node)->fixed_work = -1;
 }
 
@@ -68,9 +69,9 @@ static void search_fini(struct node *node)
     node->catalog = NULL;
 }
 
-static bool is_backfilling(struct catalog_lag lag)
+static bool is_backfilling(const struct catalog_lag *lag)
 {
-    return lag.backfill_count > 0 && !lag.is_paused;
+    return lag->backfill_count > 0 && !lag->is_paused;
 }
 
 /* ---- Readiness ----
@@ -101,8 +102,8 @@ static void search_role_changed(struct node *node)
 bool search_is_warming(const struct node *node)
 {
     if (node->clock.now_ms >= search_of(node)->warming_until_ms) return false;
-    struct catalog_lag lag = catalog_lag(node->catalog);
-    return is_backfilling(lag) || lag.stale_count > SEARCH_STALE_MAX;
+    const struct catalog_lag *lag = catalog_lag(node->catalog);
+    return is_backfilling(lag) || lag->behind_count > 0;
 }
 
 /* ---- The turn ---- */
@@ -116,14 +117,14 @@ static bool has_work(const struct node *node)
 
 static struct snapshot_job_shares shares_of(const struct node *node)
 {
-    struct catalog_lag lag = catalog_lag(node->catalog);
-    if (search_of(node)->is_overloaded)
+    const struct catalog_lag *lag = catalog_lag(node->catalog);
+    if (lag->behind_count > 0)
         return (struct snapshot_job_shares){ .due_percent = 50, .spare_percent = 95 };
-    if (lag.awaiting_count > 0 || search_is_warming(node) ||
-        (lag.stale_count > 0 && !is_backfilling(lag)))
+    if (lag->awaiting_count > 0 || search_is_warming(node) ||
+        (lag->stale_count > 0 && !is_backfilling(lag)))
         return (struct snapshot_job_shares){ .due_percent = 25, .spare_percent = 90 };
     /* Queries are slow until their graphs are built. But a snapshot protects data. */
-    if (lag.graph_count > 0 && !is_backfilling(lag) && !snapshot_jobs_are_moving(node))
+    if (lag->graph_count > 0 && !is_backfilling(lag) && !snapshot_jobs_are_moving(node))
         return (struct snapshot_job_shares){ .due_percent = 25, .spare_percent = 90 };
     /* Nobody waits for this backfill, or for tidying. */
     return (struct snapshot_job_shares){ .due_percent = 10, .spare_percent = 25 };
@@ -154,26 +155,10 @@ static void work_in_budget(struct node *node)
     job_budget_end(&search_of(node)->budget, now_ns);
 }
 
-/* At its deadline the engine lifts the wait reason and runs the waiting requests, before it is set
- * again here. So no request waits longer, and all writers together bring one more batch. */
-static void hold_writers(struct node *node)
-{
-    struct search_work *search = search_of(node);
-    struct catalog_lag lag = catalog_lag(node->catalog);
-    uint64_t stale_max = search->is_overloaded ? SEARCH_STALE_MAX / 2 : SEARCH_STALE_MAX;
-    search->is_overloaded = lag.stale_count > stale_max || lag.bloated_count > 0;
-    bool must_wait = search->is_overloaded && !node_is_replica(node) && !node_is_loading(node);
-    if (must_wait == wait_is_set(node->engine, WAIT_INDEXING)) return;
-    if (must_wait)
-        wait_set(node->engine, WAIT_INDEXING, node->clock.now_ms + SEARCH_WAIT_MAX_MS);
-    else
-        wait_lift(node->engine, WAIT_INDEXING);
-}
-
 static void pause_backfills(struct node *node)
 {
     struct search_work *search = search_of(node);
-    bool has_backfills = catalog_lag(node->catalog).backfill_count > 0;
+    bool has_backfills = catalog_lag(node->catalog)->backfill_count > 0;
     size_t slack = MAX((size_t)node->config->maxmemory_bytes / SLACK_PART, SLACK_MIN);
     bool must_pause =
         has_backfills && !node_is_loading(node) && engine_lacks_room(node->engine, slack);
@@ -185,12 +170,20 @@ static void pause_backfills(struct node *node)
     search->has_warned = has_backfills && (search->has_warned || must_pause);
 }
 
+static void obey_maxmemory(struct node *node)
+{
+    size_t part = (size_t)node->config->maxmemory_bytes / OLD_VALUES_PART;
+    catalog_limit_old_values(node->catalog,
+                             MIN(part > 0 ? part : SIZE_MAX, (size_t)SEARCH_OLD_VALUES_SIZE_MAX));
+    pause_backfills(node);
+}
+
 static void search_turn(struct node *node)
 {
     struct search_work *search = search_of(node);
     node_free_later(node, catalog_garbage_take(node->catalog), catalog_garbage_destroy);
     /* A pause has always warned, so a node without indexes can skip this. */
-    if (search->has_warned || catalog_count(node->catalog) > 0) pause_backfills(node);
+    if (search->has_warned || catalog_count(node->catalog) > 0) obey_maxmemory(node);
     bool is_due = has_work(node);
     if (is_due) {
         node_mark(node, "propagation");
@@ -203,7 +196,7 @@ static void search_turn(struct node *node)
         node_mark(node, "indexing");
     }
     search->has_budget = is_due;
-    if (search->is_overloaded || catalog_count(node->catalog) > 0) hold_writers(node);
+    writers_review(node, &search->release_count);
     if (search->warming_until_ms != 0 && !search_is_warming(node)) search->warming_until_ms = 0;
 }
 

@@ -7,12 +7,6 @@
 
 struct search_catalog;
 
-/* Writers wait while all indexes together have more stale keys than this. A query may have to read
- * them all first, which takes a few milliseconds. */
-#define SEARCH_STALE_MAX 2048
-/* Then waiting writers are let through after so long, however far behind the indexes are. */
-#define SEARCH_WAIT_MAX_MS 100
-
 struct search_catalog *search_catalog_of(const struct node *node);
 /* Whether the node has yet to index the keys that it has loaded, or got by a full sync. */
 bool search_is_warming(const struct node *node);

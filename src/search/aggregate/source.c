@@ -4,12 +4,12 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "search/aggregate/tally.h"
+#include "search/moment.h"
 #include "types/hash.h"
 #include "types/json/select.h"
 #include <math.h>
 
-#define KEY_WORK     30  /* finding a key misses the cache about three times */
-#define CHANGED_WORK 300 /* of making and freeing an index of one document */
+#define KEY_WORK 30 /* finding a key misses the cache about three times */
 /* A unit of json_select takes as long as this many units of search. */
 #define WORK_PER_JSON_WORK 3
 
@@ -17,9 +17,7 @@ struct row_source {
     struct source_options options;
     const struct aggregate_pipeline *pipeline; /* borrowed */
     struct workspace *space;                   /* borrowed */
-    bool reads_keys;
     uint64_t match_count;
-    uint64_t last_id; /* of the index when the source began */
     struct search_document document;
     struct json_selection selection;
     struct buffer text;
@@ -37,6 +35,15 @@ struct source_row {
     const struct entry *entry; /* once it has been looked up */
 };
 
+bool row_source_reads_keys(const struct aggregation *aggregation)
+{
+    const struct aggregate_pipeline *pipeline = aggregation_pipeline(aggregation);
+    for (size_t i = 0; i < pipeline->load_count; i++)
+        if (pipeline->loads[i].kind >= LOAD_INDEXED && pipeline->loads[i].time != LOAD_NEVER)
+            return true;
+    return false;
+}
+
 struct row_source *row_source_create(const struct source_options *options)
 {
     ensure(!options->request->has_knn || options->nearest != NULL);
@@ -44,11 +51,6 @@ struct row_source *row_source_create(const struct source_options *options)
     source->options = *options;
     source->pipeline = aggregation_pipeline(options->aggregation);
     source->space = aggregation_workspace(options->aggregation);
-    source->last_id = options->index->docs.last_id;
-    for (size_t i = 0; i < source->pipeline->load_count; i++) {
-        const struct pipeline_load *load = &source->pipeline->loads[i];
-        source->reads_keys |= load->kind >= LOAD_INDEXED && load->time != LOAD_NEVER;
-    }
     if (options->nearest == NULL)
         matches_init(&source->matches, options->index, options->request, &options->scope);
     return source;
@@ -72,16 +74,11 @@ uint64_t row_source_match_count(const struct row_source *source)
 
 /* ---- Values ---- */
 
-/* NULL: the key is gone, or has another type. */
+/* NULL: the query has to begin anew, so this row does not matter. */
 static const struct entry *find_entry(struct row_source *source, struct bytes name)
 {
-    const struct search_scope *scope = &source->options.scope;
-    struct key key = keyspace_key(scope->keyspace, scope->db, name);
-    struct access access = { .wall_ms = scope->wall_ms, .keeps_clock = true };
-    const struct entry *entry = keyspace_peek(scope->keyspace, &access, &key);
     source->space->row_work += KEY_WORK + (int64_t)name.size / 16;
-    enum value_type type = source->options.index->definition->is_json ? VALUE_JSON : VALUE_HASH;
-    return entry != NULL && entry_type(entry) == type ? entry : NULL;
+    return search_scope_find(&source->options.scope, name, NULL);
 }
 
 static struct datum keep_list(struct workspace *space, enum datum_kind kind)
@@ -304,65 +301,19 @@ static void add_row(struct row_source *source, struct source_row *row)
     struct aggregation *aggregation = source->options.aggregation;
     struct datum *values = aggregation_begin_row(aggregation);
     load_values(source, row, LOAD_EARLY, values);
+    const struct moment *moment = source->options.scope.moment;
+    if (moment != NULL && moment->has_missed) return;
     if (!aggregation_add_row(aggregation, doc_key(row->doc), row->doc->slot)) return;
     load_values(source, row, LOAD_LATE, values);
     aggregation_keep_row(aggregation, doc_key(row->doc));
 }
 
-/* The query runs again on an index of only this key, as it does for the rows of FT.SEARCH.
- * Otherwise a query for one tenant's documents could load those that another has just got. */
-static void add_changed_row(struct row_source *source, struct bytes key, double score)
-{
-    const struct source_options *options = &source->options;
-    const struct search_definition *definition = options->index->definition;
-    const struct entry *entry = find_entry(source, key);
-    struct search_error error;
-    if (entry == NULL) return;
-    enum document_result result =
-        search_document_read(&source->document, definition, entry, options->scope.wall_ms, &error);
-    int64_t work = SEARCH_ANY_WORK - source->document.work;
-    if (result == DOCUMENT_READ) {
-        struct search_index *copy = search_index_create(definition, &source->space->hash_key);
-        uint32_t slot = keyspace_key(options->scope.keyspace, options->scope.db, key).slot;
-        search_index_put(copy, key, slot, &source->document, &work);
-        struct search_matches matches;
-        struct search_match match;
-        matches_init(&matches, copy, options->request, &options->scope);
-        matches.plan.has_keys = false;
-        enum match_result found = matches_next(&matches, &match, &work, &error);
-        if (found == MATCH_FAILED) workspace_fail(source->space, "%s", error.text);
-        if (found == MATCH_FOUND)
-            add_row(source, &(struct source_row){ match.doc, score, &matches, .entry = entry });
-        matches_fini(&matches);
-        search_index_destroy(copy);
-    }
-    source->space->row_work += CHANGED_WORK + (SEARCH_ANY_WORK - work);
-}
-
-/* Whether the key may have other values than its document. */
-static bool has_changed(struct row_source *source, const struct search_doc *doc)
-{
-    const struct source_options *options = &source->options;
-    if (doc->id > source->last_id || !doc_table_is_live(&options->index->docs, doc)) return true;
-    if (options->stale->queued_count == 0) return false;
-    struct key key = keyspace_key(options->scope.keyspace, options->scope.db, doc_key(doc));
-    const struct stale_key *stale = stale_find(options->stale, &key);
-    source->space->row_work += KEY_WORK / 3;
-    return stale != NULL && stale_key_is_due(stale, options->scope.wall_ms);
-}
-
 /* Each of these two returns true at the end. */
 static bool add_next_nearest(struct row_source *source)
 {
-    const struct doc_table *docs = &source->options.index->docs;
     if (source->match_count == search_scan_row_count(source->options.nearest)) return true;
     struct search_row row = search_scan_row_at(source->options.nearest, source->match_count++);
-    const struct search_doc *doc = doc_table_find(docs, doc_table_hash(docs, row.key), row.key);
-    source->space->row_work += KEY_WORK;
-    if (doc == NULL || has_changed(source, doc))
-        add_changed_row(source, row.key, row.score);
-    else
-        add_row(source, &(struct source_row){ doc, row.score, .distances = row.distances });
+    add_row(source, &(struct source_row){ row.doc, row.score, .distances = row.distances });
     return false;
 }
 
@@ -376,10 +327,8 @@ static bool add_next_match(struct row_source *source, int64_t *work)
     if (result != MATCH_FOUND) return result == MATCH_END;
     if (source->match_count++ == 0)
         source->tally = tag_tally_create(source->options.aggregation, &source->matches, match.doc);
-    if (source->tally != NULL) return false;
-    if (source->reads_keys && has_changed(source, match.doc))
-        add_changed_row(source, doc_key(match.doc), match.score);
-    else
+    probe_enter(source->options.request->probe, STAGE_MATCHING, NULL);
+    if (source->tally == NULL)
         add_row(source,
                 &(struct source_row){ match.doc, match.score, .matches = &source->matches });
     return false;

@@ -1,12 +1,11 @@
 /* The rows of an aggregation: the documents that match its query, with the values that it loads.
  *
- * The documents are those of one snapshot, but an index has no copy of texts. So those are read
- * from each key when its turn comes. A key that has changed by then must still match the query. */
+ * An index has no copy of texts, so those are read from each key as it was at the scope's moment.
+ */
 #ifndef EIR_SEARCH_AGGREGATE_SOURCE_H
 #define EIR_SEARCH_AGGREGATE_SOURCE_H
 
 #include "search/aggregate/aggregation.h"
-#include "search/stale.h"
 
 struct row_source;
 
@@ -14,13 +13,14 @@ struct row_source;
 struct source_options {
     struct aggregation *aggregation;
     struct search_index *index;
-    const struct stale_keys *stale; /* of that index */
     const struct search_request *request;
     struct search_scope scope;
-    /* With KNN or FT.HYBRID, the scan whose rows have just been found to hold; otherwise NULL. */
+    /* With KNN or FT.HYBRID, the scan that has found the rows; otherwise NULL. */
     const struct search_scan *nearest;
 };
 
+/* Whether the rows of this aggregation need values from the keys. */
+bool row_source_reads_keys(const struct aggregation *aggregation);
 struct row_source *row_source_create(const struct source_options *options);
 void row_source_destroy(struct row_source *source); /* at any time; NULL is allowed */
 /* SCAN_DONE: the aggregation has got all rows. */

@@ -10,14 +10,9 @@
 #include "base/hash.h"
 #include "search/limits.h"
 
-/* What several workspaces have taken together. Each may always have SEARCH_SMALL_SIZE_MAX. */
-struct memory_quota {
-    size_t bytes, bytes_max;
-};
-
 /* All zero but for `quota` is empty. Only tables need `hash_key`. */
 struct workspace {
-    struct memory_quota *quota; /* borrowed */
+    struct memory_quota *quota; /* borrowed; each workspace may have SEARCH_SMALL_SIZE_MAX anyway */
     size_t bytes;               /* its part of the quota's */
     struct hash_key hash_key;
     /* Only for 0.6: a node of that release takes part, so slots, encodings and results are its. */

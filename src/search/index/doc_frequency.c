@@ -24,16 +24,6 @@ static bool estimate(const struct search_index *index, struct term_group group, 
     return true;
 }
 
-/* Reading a document costs a cache miss, which is needless while all that have an id are alive. */
-static bool is_seen(const struct iterator_context *context, uint64_t id)
-{
-    const struct doc_table *docs = &context->index->docs;
-    void *const *doc = id_trie_find(&docs->ids, id);
-    if (doc == NULL || docs->tombstone_count + docs->dropped_count == 0) return doc != NULL;
-    *context->work -= 4;
-    return doc_table_sees(docs, context->snapshot, *doc);
-}
-
 /* Returns the first occurrence of any of the terms that is not below `from`. */
 static struct posting seek_first(struct doc_frequency *frequency, struct iterator_context *context,
                                  size_t count)
@@ -69,7 +59,7 @@ bool doc_frequency_step(struct doc_frequency *frequency, struct iterator_context
         frequency->from = (struct posting){ found.id, found.place + 1 };
         if (!iterator_is_in_fields(context, group.fields, found.place)) continue;
         frequency->from = (struct posting){ found.id + 1, 0 };
-        frequency->result += is_seen(context, found.id);
+        frequency->result += iterator_sees(context, found.id);
     } while (*context->work > 0);
     return false;
 }

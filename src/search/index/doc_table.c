@@ -169,14 +169,6 @@ void doc_table_init(struct doc_table *table, const struct hash_key *hash_key)
     list_init(&table->snapshots);
 }
 
-static void resize_slot_counts(struct doc_table *table, size_t capacity)
-{
-    size_t before = table->slot_capacity * sizeof(uint32_t), after = capacity * sizeof(uint32_t);
-    table->slot_counts = counted_resize(&table->bytes, table->slot_counts, before, after);
-    if (after > before) memset((char *)table->slot_counts + before, 0, after - before);
-    table->slot_capacity = capacity;
-}
-
 void doc_table_fini(struct doc_table *table)
 {
     ensure(list_is_empty(&table->snapshots));
@@ -185,7 +177,7 @@ void doc_table_fini(struct doc_table *table)
     pair_tree_clear(&table->tombstones_by_key, NULL, &table->tombstone_tree_bytes);
     pair_tree_clear(&table->drops, NULL, &table->bytes);
     id_trie_clear(&table->ids, doc_destroy, &table->bytes);
-    resize_slot_counts(table, 0);
+    slot_docs_fini(&table->slots, &table->bytes);
     ensure(table->bytes == 0);
     ensure(table->tombstone_tree_bytes == 0);
 }
@@ -237,7 +229,8 @@ static void retire(struct doc_table *table, uint64_t hash, struct search_doc *do
     uint64_t death = death_of(table, doc);
     if (death == DEATH_NONE) {
         death = table->last_snapshot;
-        table->slot_counts[doc->slot]--;
+        uint32_t taken = slot_docs_take(&table->slots, doc->slot, 1, &table->bytes);
+        ensure(taken == 1);
     } else if (--table->dropped_count == 0) {
         pair_tree_clear(&table->drops, NULL, &table->bytes);
     }
@@ -266,10 +259,7 @@ void doc_table_add(struct doc_table *table, const struct doc_facts *facts, struc
     struct search_doc *doc = doc_create(facts, values, fields, &table->bytes);
     doc->id = ++table->last_id;
     id_trie_append(&table->ids, doc->id, doc, &table->bytes);
-    /* Without a cluster, every key is in slot 0. */
-    if (facts->slot >= table->slot_capacity)
-        resize_slot_counts(table, facts->slot == 0 ? 1 : SLOT_COUNT);
-    table->slot_counts[facts->slot]++;
+    slot_docs_add_one(&table->slots, facts->slot, &table->bytes);
     table->length_sum += facts->size.length;
     if (old == NULL) {
         table_insert(&table->by_key, &table->rules, facts->hash, doc);
@@ -285,17 +275,30 @@ void doc_table_kill(struct doc_table *table, uint64_t hash, struct search_doc *d
     ensure(cell != NULL && table_cell_entry(cell) == doc);
     table_remove(&table->by_key, &table->rules, hash, cell);
     retire(table, hash, doc);
-    if (table_count(table->by_key) == 0) resize_slot_counts(table, 0);
 }
 
-void doc_table_drop_slot(struct doc_table *table, uint32_t slot)
+static void note_drop(struct doc_table *table, struct slot_docs docs)
 {
-    if (slot >= table->slot_capacity || table->slot_counts[slot] == 0) return;
-    table->dropped_count += table->slot_counts[slot];
-    table->slot_counts[slot] = 0;
-    struct tree_pair drop = { .key = drop_key(slot, table->last_id),
+    table->dropped_count += docs.count;
+    struct tree_pair drop = { .key = drop_key(docs.slot, table->last_id),
                               .number = table->last_snapshot };
     pair_tree_insert(&table->drops, NULL, drop, &table->bytes);
+}
+
+bool doc_table_drop_slot(struct doc_table *table, uint32_t slot)
+{
+    uint32_t count = slot_docs_take(&table->slots, slot, UINT32_MAX, &table->bytes);
+    if (count > 0) note_drop(table, (struct slot_docs){ slot, count });
+    return count > 0;
+}
+
+bool doc_table_drop_slots(struct doc_table *table, const uint8_t *slots)
+{
+    uint64_t before = table->dropped_count;
+    for (uint32_t i = 0; i < table->slots.count; i++)
+        if (slot_docs_are_in(table->slots.items[i], slots)) note_drop(table, table->slots.items[i]);
+    slot_docs_remove(&table->slots, slots, &table->bytes);
+    return table->dropped_count > before;
 }
 
 /* ---- Snapshots ---- */

@@ -11,6 +11,7 @@
 #include "search/document.h"
 #include "search/index/id_trie.h"
 #include "search/index/pair_tree.h"
+#include "search/index/slot_counts.h"
 #include "search/index/varint.h"
 #include "search/points.h"
 #include "search/query/request.h"
@@ -96,9 +97,8 @@ struct doc_table {
 
     /* The key of a pair is a slot and the last id at its drop, and the number is that death. */
     struct pair_tree drops;
-    uint64_t dropped_count; /* of the documents in `by_key` */
-    uint32_t *slot_counts;  /* owned; of live documents */
-    size_t slot_capacity;
+    uint64_t dropped_count;       /* of the documents in `by_key` */
+    struct slot_doc_counts slots; /* of live documents */
 
     /* The records of freed documents. Whoever removes those subtracts them. */
     uint64_t dead_record_count;
@@ -137,7 +137,9 @@ void doc_table_add(struct doc_table *table, const struct doc_facts *facts, struc
                    const struct search_document *values, const struct search_field *fields);
 /* Takes a document that is no tombstone. */
 void doc_table_kill(struct doc_table *table, uint64_t hash, struct search_doc *doc);
-void doc_table_drop_slot(struct doc_table *table, uint32_t slot);
+/* Both return whether a document has died. `slots` has a bit for each. */
+bool doc_table_drop_slot(struct doc_table *table, uint32_t slot);
+bool doc_table_drop_slots(struct doc_table *table, const uint8_t *slots);
 
 /* ---- Snapshots ---- */
 

@@ -17,13 +17,25 @@ struct search_index *search_index_create(const struct search_definition *definit
 /* It may run on any thread, and needs the definition no more. No scan may be open. */
 void search_index_destroy(struct search_index *index);
 
-/* Adds the key's document, or replaces it. If only its expiry has changed, it keeps its id. */
+/* Adds the key's document, or replaces it. If only its expiry has changed, it keeps its id.
+ *
+ * A large document is only copied. The index is then *writing* it, and takes no other until
+ * search_index_write_on has finished that. Until then the key keeps its old document. */
 void search_index_put(struct search_index *index, struct bytes key, uint32_t slot,
                       const struct search_document *document, int64_t *work);
-/* Kills the key's document in constant time, so the gate can call it. False: there was none. */
+void search_index_write_on(struct search_index *index, int64_t *work);
+bool search_index_is_writing(const struct search_index *index);
+bool search_index_is_writing_key(const struct search_index *index, struct bytes key);
+size_t search_index_writing_size(const struct search_index *index); /* of the copy, or 0 */
+
+/* These also give up a document that is being written, and return whether anything has changed.
+ * The first kills the key's document in constant time, so the gate can call it. The others kill all
+ * documents of a slot, or of the slots whose bits are set, without visiting them. */
 bool search_index_remove(struct search_index *index, struct bytes key);
-/* Kills all documents of a slot, without visiting them. */
-void search_index_drop_slot(struct search_index *index, uint32_t slot);
+bool search_index_drop_slot(struct search_index *index, uint32_t slot);
+bool search_index_drop_slots(struct search_index *index, const uint8_t *slots);
+/* Whether it has only dead entries, or none. */
+bool search_index_is_empty(const struct search_index *index);
 bool search_index_has(const struct search_index *index, struct bytes key);
 /* Visits up to `count` keys of live documents from `cursor` on, beginning at 0. A key that gets a
  * new id meanwhile comes again. Returns the next cursor, or 0 at the end. */

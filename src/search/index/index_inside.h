@@ -52,6 +52,7 @@ struct search_index {
     time_ms last_scan_ms;      /* the latest wall time of any scan */
     struct buffer scratch;     /* for one word or tag */
     struct doc_size next_size; /* of the document whose records are being written */
+    struct doc_writer *writer; /* owned; NULL unless that takes more than one step */
 
     struct index_sweep sweep;
     uint64_t next_dropped_id; /* of the walk that kills the documents of dropped slots, or 0 */
@@ -121,6 +122,9 @@ static inline bool index_marks_stems(const struct search_index *index)
 /* Makes the word's pair in `stems`. False: it has none, as when it is short or its own stem. */
 bool index_stem_pair(const struct search_index *index, struct search_term *word,
                      struct tree_pair *pair);
+/* Gives up the document that is being written. Its records are dead. */
+void index_cancel_writing(struct search_index *index);
+uint32_t index_writing_slot(const struct search_index *index);
 /* Kills a document that is no tombstone, with its vectors. `hash` is that of its key. */
 void index_kill(struct search_index *index, uint64_t hash, struct search_doc *doc);
 

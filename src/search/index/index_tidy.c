@@ -124,6 +124,7 @@ static bool sweep_numbers(struct search_index *index, struct pair_tree *numbers,
 
 static bool has_records_to_sweep(const struct search_index *index)
 {
+    if (index->writer != NULL) return false;
     return index->sweep.is_running ||
            index->docs.dead_record_count * DEAD_RECORDS_SHARE > index->record_count;
 }

@@ -10,6 +10,8 @@
 #define DENSITY_RATIO_MAX 64
 /* So many terms, as of a word and its stem, are looked at one by one faster than through a heap. */
 #define FEW_TERMS_MAX 16
+/* A list that takes no more than this costs about as much as its iterator, and needs no budget. */
+#define SMALL_LIST_SIZE_MAX KIB
 
 /* ---- Words and tags ---- */
 
@@ -84,7 +86,8 @@ static void skip_by_bitmap(struct iterator_context *context, struct search_itera
 static bool has_few_terms(const struct search_iterator *iterator)
 {
     if (iterator->kind != ITERATOR_OR) return iterator->kind == ITERATOR_TERM;
-    return iterator->node->first_child == NULL && iterator->group.count <= FEW_TERMS_MAX;
+    return iterator->node->first_child == NULL && iterator->group.count <= FEW_TERMS_MAX &&
+           iterator->group.set == NULL;
 }
 
 /* Returns the first id from `id` on that any of those terms has, in whichever field. */
@@ -197,6 +200,18 @@ static enum iterator_answer ask_list(struct search_iterator *iterator, uint64_t 
     return found == id ? ANSWER_YES : ANSWER_NO;
 }
 
+static bool has_room(const struct iterator_context *context, struct id_bounds bounds)
+{
+    return id_list_room_size(bounds) <= MAX(context->list_bytes_left, SMALL_LIST_SIZE_MAX);
+}
+
+static struct id_list *create_counted_list(struct iterator_context *context, size_t capacity)
+{
+    size_t size = id_list_room_size(bounds_of(context, capacity));
+    if (size > SMALL_LIST_SIZE_MAX) context->list_bytes_left -= MIN(size, context->list_bytes_left);
+    return iterator_create_list(context, capacity);
+}
+
 /* Reading a document costs as much as setting the bits of 16 ids, as sorting two, or as testing two
  * points. */
 bool iterator_should_collect(const struct iterator_context *context,
@@ -204,8 +219,7 @@ bool iterator_should_collect(const struct iterator_context *context,
 {
     struct id_bounds bounds = bounds_of(context, range->estimate);
     bool sets_bits = id_list_is_dense(bounds) && range->node->kind == QUERY_RANGE;
-    return id_list_room_size(bounds) <= context->list_bytes_left &&
-           range->estimate / (sets_bits ? 16 : 2) <= demand;
+    return has_room(context, bounds) && range->estimate / (sets_bits ? 16 : 2) <= demand;
 }
 
 /* True when all ids are there. The list has room for them: they were counted after the snapshot
@@ -257,6 +271,12 @@ static bool collect_circle(struct iterator_context *context, struct search_itera
     return false;
 }
 
+static void begin_collecting(struct search_iterator *range, struct id_list *list)
+{
+    range->ids.list = list;
+    if (range->node->kind == QUERY_RANGE) range->ids.last = index_number_pair(range->node->min, 0);
+}
+
 static bool collect(struct iterator_context *context, struct search_iterator *range)
 {
     if (!id_list_prepare(range->ids.list, context->work)) return false;
@@ -268,11 +288,8 @@ static enum iterator_answer ask_range(struct iterator_context *context,
                                       struct search_iterator *range, uint64_t id, uint64_t demand)
 {
     const struct query_node *node = range->node;
-    if (!range->ids.has_chosen && iterator_should_collect(context, range, demand)) {
-        context->list_bytes_left -= id_list_room_size(bounds_of(context, range->estimate));
-        range->ids.list = iterator_create_list(context, range->estimate);
-        if (node->kind == QUERY_RANGE) range->ids.last = index_number_pair(node->min, 0);
-    }
+    if (!range->ids.has_chosen && iterator_should_collect(context, range, demand))
+        begin_collecting(range, create_counted_list(context, range->estimate));
     range->ids.has_chosen = true;
     if (range->ids.list != NULL) {
         if (!range->ids.has_collected && !collect(context, range)) return ANSWER_OPEN;
@@ -311,18 +328,88 @@ static enum iterator_answer ask_vector_range(struct iterator_context *context,
     return distance <= range->node->radius ? ANSWER_YES : ANSWER_NO;
 }
 
+/* ---- A wide OR pours its terms and ranges into one list, which takes their place ---- */
+
+/* Without the list, each id that is asked for may cost a step of each child. A list may pass the
+ * budget, as long as some of that is left. */
+static void choose_set(struct iterator_context *context, struct search_iterator *any,
+                       uint64_t demand)
+{
+    uint64_t count = any->group.pourable_count, estimate = any->estimate;
+    if (count <= FEW_TERMS_MAX || estimate / 16 / count > demand) return;
+    if (context->list_bytes_left == 0 && !has_room(context, bounds_of(context, estimate))) return;
+    struct search_iterator *set = arena_alloc(&context->arena, sizeof(*set));
+    *set = (struct search_iterator){ .kind = ITERATOR_LIST, .estimate = estimate };
+    set->ids.list = create_counted_list(context, estimate);
+    any->group.set = set;
+}
+
+/* These return true when they are done. */
+static bool pour_term(struct iterator_context *context, struct search_iterator *term,
+                      struct id_list *list)
+{
+    const struct postings_cursor *cursor = &term->term.cursor;
+    if (cursor->posting.id == 0) seek(context, term, 1, 0);
+    while (cursor->posting.id <= context->snapshot->last_id) {
+        struct posting found = cursor->posting;
+        bool matches = iterator_is_in_fields(context, term->term.fields, found.place);
+        if (matches) id_list_add(list, found.id);
+        seek(context, term, found.id + matches, matches ? 0 : found.place + 1);
+        if (--*context->work <= 0) return false;
+    }
+    return true;
+}
+
+static bool pour(struct iterator_context *context, struct search_iterator *any)
+{
+    struct search_iterator **children = any->group.children, *set = any->group.set;
+    if (!set->ids.has_collected && !id_list_prepare(set->ids.list, context->work)) return false;
+    while (any->group.at < any->group.count) {
+        struct search_iterator *child = children[any->group.at];
+        if (child->kind == ITERATOR_RANGE && child->ids.list == NULL)
+            begin_collecting(child, set->ids.list);
+        if (!iterator_can_pour(child))
+            any->group.at++;
+        else if (child->kind == ITERATOR_TERM ? pour_term(context, child, set->ids.list)
+                                              : collect(context, child))
+            children[any->group.at] = children[--any->group.count];
+        if (--*context->work <= 0) return false;
+    }
+    set->ids.has_collected = true;
+    if (!id_list_sort(set->ids.list, context->work)) return false;
+    /* No child has been asked yet, so they are a heap in any order. */
+    children[any->group.count++] = set;
+    any->group.set = NULL;
+    return true;
+}
+
+static enum iterator_answer ask_any(struct iterator_context *context, struct search_iterator *any,
+                                    uint64_t id, uint64_t demand)
+{
+    if (!any->group.has_chosen) choose_set(context, any, demand);
+    any->group.has_chosen = true;
+    if (any->group.set != NULL && !pour(context, any)) return ANSWER_OPEN;
+    if (any->group.count > 1 || any->group.children[0]->kind != ITERATOR_LIST)
+        return ask_or(context, any, id, demand);
+    struct id_list *list = any->group.children[0]->ids.list;
+    any->kind = ITERATOR_LIST;
+    any->ids.list = list;
+    return ask_list(any, id);
+}
+
 enum iterator_answer iterator_ask(struct iterator_context *context,
                                   struct search_iterator *iterator, uint64_t id, uint64_t demand)
 {
     *context->work -= 1;
     if (iterator->next > id) return ANSWER_NO;
+    if (iterator->node != NULL) probe_enter(context->probe, STAGE_MATCHING, iterator->node);
     switch (iterator->kind) {
     case ITERATOR_NONE: iterator->next = ID_END; return ANSWER_NO;
     case ITERATOR_ALL: iterator->next = id + 1; return ANSWER_YES;
     case ITERATOR_TERM: return ask_term(context, iterator, id);
     case ITERATOR_PHRASE: return ask_phrase(context, iterator, id);
     case ITERATOR_AND: return ask_and(context, iterator, id, demand);
-    case ITERATOR_OR: return ask_or(context, iterator, id, demand);
+    case ITERATOR_OR: return ask_any(context, iterator, id, demand);
     case ITERATOR_NOT: return ask_not(context, iterator, id, demand);
     case ITERATOR_LIST: return ask_list(iterator, id);
     case ITERATOR_RANGE: return ask_range(context, iterator, id, demand);

@@ -18,7 +18,7 @@ enum iterator_kind {
     ITERATOR_AND,
     ITERATOR_OR,
     ITERATOR_NOT,
-    ITERATOR_LIST,  /* sorted ids: those of INKEYS, or of a narrow range */
+    ITERATOR_LIST,  /* sorted ids: those of INKEYS, of a narrow range, or of a wide OR */
     ITERATOR_RANGE, /* also a circle. It reads each document, unless it turns into a list */
     ITERATOR_VECTOR_RANGE,
     ITERATOR_PROXIMITY, /* the last child of an AND with a slop or an order (proximity.h) */
@@ -54,6 +54,10 @@ struct search_iterator {
                 uint64_t field;                    /* of a planned phrase's first word */
                 bool has_stem;                     /* of a word: its stem's terms are added */
             };
+            /* Of an OR: whether it has been asked, and the list that is being filled, or NULL. */
+            bool has_chosen;
+            uint32_t pourable_count; /* of its children */
+            struct search_iterator *set;
         } group;
         struct {
             struct id_list *list;  /* NULL: a range reads documents */
@@ -65,14 +69,21 @@ struct search_iterator {
     };
 };
 
+/* Whether a wide OR can put the ids of this child into its one list. */
+static inline bool iterator_can_pour(const struct search_iterator *child)
+{
+    return child->kind == ITERATOR_TERM || child->kind == ITERATOR_RANGE;
+}
+
 /* What the iterators of one query share. */
 struct iterator_context {
     const struct search_index *index;    /* borrowed */
     const struct doc_snapshot *snapshot; /* borrowed */
     struct arena arena;                  /* it owns the iterators */
     uint64_t first_id;                   /* no document has a lower one */
-    size_t list_bytes_left;              /* for the lists of ranges */
+    size_t list_bytes_left;              /* for the lists of ranges and wide ORs */
     int64_t *work;                       /* borrowed for one step */
+    struct query_probe *probe;           /* borrowed; NULL unless the query is profiled */
 };
 
 /* With NULL for `fields`, every place is. */
@@ -81,6 +92,16 @@ static inline bool iterator_is_in_fields(const struct iterator_context *context,
 {
     uint64_t field = index_field_of(context->index, place);
     return fields == NULL || fields->bits[field / 64] >> field % 64 & 1;
+}
+
+/* Reading a document costs a cache miss, which is needless while all that have an id are alive. */
+static inline bool iterator_sees(const struct iterator_context *context, uint64_t id)
+{
+    const struct doc_table *docs = &context->index->docs;
+    void *const *doc = id_trie_find(&docs->ids, id);
+    if (doc == NULL || docs->tombstone_count + docs->dropped_count == 0) return doc != NULL;
+    *context->work -= 4;
+    return doc_table_sees(docs, context->snapshot, *doc);
 }
 
 struct id_list *iterator_create_list(struct iterator_context *context, size_t capacity);

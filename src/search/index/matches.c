@@ -45,7 +45,6 @@ void matches_init(struct search_matches *matches, struct search_index *index,
     matches->index = index;
     matches->request = request;
     matches->scope = *scope;
-    matches->wanted_count = request->k;
     matches->scores_all = request->has_scores && !request->has_knn;
     matches->formula = score_formula_of(request, &index->docs);
     doc_table_begin_snapshot(&index->docs, &matches->snapshot);
@@ -72,19 +71,6 @@ void matches_fini(struct search_matches *matches)
     doc_table_end_snapshot(&matches->snapshot);
 }
 
-void matches_rewind(struct search_matches *matches)
-{
-    scores_destroy(matches->scores);
-    matches->scores = NULL;
-    matches->awaits_score = false;
-    plan_fini(&matches->plan);
-    nearest_fini(&matches->nearest);
-    matches->has_tried_graph = matches->is_partial = false;
-    matches->nearest_at = 0;
-    if (matches->knn != NULL) vector_scan_rewind(matches->knn);
-    begin(matches);
-}
-
 /* Without a filter, KNN reads the vectors in the order in which they are stored. */
 static bool reads_all_vectors(const struct search_matches *matches)
 {
@@ -95,13 +81,13 @@ static bool reads_all_vectors(const struct search_matches *matches)
 static bool try_graph(struct search_matches *matches, int64_t *work)
 {
     struct nearest_query query = { &matches->plan, matches->knn, &matches->scope,
-                                   matches->wanted_count };
+                                   matches->request->k };
+    probe_enter(matches->request->probe, STAGE_MATCHING, NULL);
     enum nearest_state state = nearest_step(&matches->nearest, &query, work);
     if (state == NEAREST_REPLAN) {
         plan_fini(&matches->plan);
         begin(matches);
     } else if (state == NEAREST_FOUND) {
-        matches->is_partial = true;
         matches->id = vector_scan_linked_id(matches->knn) + 1;
         vector_scan_skip_linked(matches->knn);
     }
@@ -120,6 +106,7 @@ static struct search_match next_nearest(struct search_matches *matches)
 
 static size_t fetch_by_vectors(struct search_matches *matches, int64_t *work)
 {
+    probe_enter(matches->request->probe, STAGE_MATCHING, NULL);
     size_t count = vector_scan_next(matches->knn, matches->batch, MATCH_BATCH_MAX, work), kept = 0;
     for (size_t i = 0; i < count; i++)
         if (matches->batch[i].distance <= matches->distance_max)
@@ -186,6 +173,7 @@ static enum iterator_answer check_next(struct search_matches *matches, struct se
     if (answer == ANSWER_OPEN) return answer;
     matches->batch_at++;
     if (answer == ANSWER_NO || matches->knn == NULL || reads_all_vectors(matches)) return answer;
+    probe_enter(plan->context.probe, STAGE_MATCHING, NULL);
     bool has_vector = vector_scan_distance(matches->knn, match->doc->id, &match->distance, work);
     return has_vector ? ANSWER_YES : ANSWER_NO;
 }

@@ -18,10 +18,6 @@ struct search_matches {
     struct search_plan plan;
     /* With KNN, the caller may lower this, and then need not get what is farther away. */
     double distance_max;
-    /* With KNN, only so many of the nearest need come: k, unless the caller raises it before a
-     * rewind. If a graph has been used, `is_partial` says so, and others may be missing. */
-    size_t wanted_count;
-    bool is_partial;
     /* Each match comes with its score. At first this is set if the request has scores and no KNN,
      * whose matches come in no order. The caller may change it before the first match. */
     bool scores_all;
@@ -51,8 +47,6 @@ struct search_matches {
 void matches_init(struct search_matches *matches, struct search_index *index,
                   const struct search_request *request, const struct search_scope *scope);
 void matches_fini(struct search_matches *matches);
-/* Begins again, with the same snapshot. */
-void matches_rewind(struct search_matches *matches);
 
 enum match_result { MATCH_FOUND, MATCH_PAUSED, MATCH_END, MATCH_FAILED };
 /* MATCH_FAILED: `error` names the limit that was passed. */

@@ -13,6 +13,8 @@
  * are dense. Further ranges read documents. */
 #define LIST_BYTES_PER_DOC 2
 #define LIST_BYTES_MIN     (64 * KIB)
+/* A term whose first documents are all dead counts as alive after so many, to keep steps short. */
+#define DEAD_DOCS_LOOKED_AT 64
 
 static uint64_t doc_count(const struct search_plan *plan)
 {
@@ -43,6 +45,7 @@ static void add_child(struct search_plan *plan, struct search_iterator *group,
         group->group.children = grown;
     }
     struct search_iterator **children = group->group.children;
+    group->group.pourable_count += iterator_can_pour(child);
     if (group->kind == ITERATOR_OR)
         group->estimate += child->estimate;
     else
@@ -128,6 +131,23 @@ static bool is_expansion(const struct search_plan *plan, const struct query_node
                                                        node, text, plan->context.work);
 }
 
+/* A term stays in its dictionary until a sweep finds it dead, which may be never. It must not count
+ * towards the limit on expansions meanwhile. */
+static bool may_have_docs(struct search_plan *plan, const struct search_term *term)
+{
+    struct iterator_context *context = &plan->context;
+    const struct doc_table *docs = &context->index->docs;
+    if (docs->dead_record_count + docs->tombstone_count + docs->dropped_count == 0) return true;
+    struct postings_cursor cursor = { .postings = &term->postings };
+    for (unsigned i = 0; i < DEAD_DOCS_LOOKED_AT; i++) {
+        postings_seek(&cursor, (struct posting){ .id = cursor.posting.id + 1 },
+                      context->index->version, context->work);
+        if (cursor.posting.id > context->snapshot->last_id) return false;
+        if (iterator_sees(context, cursor.posting.id)) return true;
+    }
+    return true;
+}
+
 /* Whether the node finds this word without its stem. */
 static bool is_own_word(const struct search_plan *plan, const struct query_node *node,
                         struct bytes text)
@@ -151,7 +171,7 @@ static enum plan_state add_words_of_stem(struct search_plan *plan, struct search
         *plan->context.work -= 20;
         if (run.count == 0 || run.pairs[0].key != last.key) return PLAN_DONE;
         term = group->group.last_term = run.pairs[0].pointer;
-        if (!is_own_word(plan, node, term_text(term))) {
+        if (!is_own_word(plan, node, term_text(term)) && may_have_docs(plan, term)) {
             if (++plan->expansion_count > SEARCH_EXPANSIONS_MAX) return PLAN_TOO_MANY_EXPANSIONS;
             add_term(plan, group, term, fields);
         }
@@ -192,7 +212,7 @@ static enum plan_state add_expansions(struct search_plan *plan, struct search_it
             term = group->group.last_term = run.pairs[i].pointer;
             *plan->context.work -= 4;
             if (!bytes_starts_with(term_text(term), prefix)) return PLAN_DONE;
-            if (is_expansion(plan, node, term_text(term))) {
+            if (is_expansion(plan, node, term_text(term)) && may_have_docs(plan, term)) {
                 if (++plan->expansion_count > SEARCH_EXPANSIONS_MAX)
                     return PLAN_TOO_MANY_EXPANSIONS;
                 add_term(plan, group, term, &node->text_fields);
@@ -205,6 +225,7 @@ static enum plan_state add_expansions(struct search_plan *plan, struct search_it
 static enum plan_state add_terms(struct search_plan *plan, struct search_iterator *group)
 {
     const struct query_node *node = group->node;
+    probe_enter(plan->context.probe, STAGE_PLANNING, node);
     if (node->kind == QUERY_WORD && node->stem.size > 0 && !group->group.has_stem) {
         enum plan_state state = add_words_of_stem(plan, group);
         if (state != PLAN_DONE) return state;
@@ -389,6 +410,7 @@ static struct search_iterator *begin_node(struct search_plan *plan, const struct
         [QUERY_OPTIONAL] = ITERATOR_ALL, [QUERY_MISSING] = ITERATOR_OR,
         [QUERY_RADIUS] = ITERATOR_RANGE,
     };
+    probe_enter(plan->context.probe, STAGE_PLANNING, node);
     struct search_iterator *iterator = create(plan, kinds[node->kind], node);
     iterator->is_planned = true;
     if (iterator->kind == ITERATOR_ALL) {
@@ -531,10 +553,11 @@ void plan_init(struct search_plan *plan, const struct search_index *index,
                const struct doc_snapshot *snapshot, const struct search_request *request,
                const struct query_scan *vector_scans)
 {
-    *plan = (struct search_plan){ .context = { .index = index, .snapshot = snapshot },
-                                  .request = request,
-                                  .vector_scans = vector_scans,
-                                  .has_keys = request->has_keys };
+    *plan = (struct search_plan){
+        .context = { .index = index, .snapshot = snapshot, .probe = request->probe },
+        .request = request,
+        .vector_scans = vector_scans,
+    };
     plan->context.first_id = id_trie_next(&index->docs.ids, 0);
     plan->context.list_bytes_left = MAX(doc_count(plan) * LIST_BYTES_PER_DOC, LIST_BYTES_MIN);
 }
@@ -550,10 +573,10 @@ enum plan_state plan_step(struct search_plan *plan, int64_t *work)
     plan->context.work = work;
     enum plan_state state = plan_clause(plan, plan->request->query, &plan->query);
     if (state != PLAN_DONE) return state;
-    if (plan->has_keys && !list_keys(plan)) return PLAN_MORE;
+    if (plan->request->has_keys && !list_keys(plan)) return PLAN_MORE;
 
     plan->root = plan->query;
-    if (plan->has_keys) {
+    if (plan->request->has_keys) {
         plan->root = create(plan, ITERATOR_AND, NULL);
         add_child(plan, plan->root, plan->keys);
         add_child(plan, plan->root, plan->query);

@@ -16,7 +16,6 @@ struct search_plan {
     /* A document matches if both say so. `filter` may be NULL. It cannot skip and reads documents,
      * so it is asked after those have been prefetched. */
     struct search_iterator *root, *filter;
-    bool has_keys; /* INKEYS counts; the caller may clear this before the first step */
 
     /* The rest is private. */
     const struct search_request *request;

@@ -1,29 +1,20 @@
-/* A scan's phases: it ranks the matches, sorts the first of them, and fills the page from those.
- *
- * Some spare rows are ranked too, for those that have to give way: they match no more, or a write
- * has put them further back. If the spares do not suffice, the scan is repeated on the same
- * snapshot with many more. */
+/* A scan's phases: it ranks the matches, sorts the first of them, and completes the page's rows. */
 #include "search/index/scan.h"
 
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "search/index/matches.h"
 #include "search/index/top_rows.h"
+#include "search/moment.h"
 #include "search/words.h"
 #include <math.h>
-#include <stdio.h>
-
-/* Each repetition has this many times the spare rows, so the sixth has SEARCH_ROWS_MAX. */
-#define SPARE_FACTOR 16
-/* A scan of at most this many documents is cheap to repeat, and begins without spare rows. */
-#define SHORT_SCAN_MAX 2048
 
 enum scan_phase {
     SCAN_MATCHING,
     SCAN_RANKING_NEAREST, /* in the order of SORTBY */
     SCAN_SORTING,
     SCAN_SCORING, /* of rows that go by something else */
-    SCAN_FILLING,
+    SCAN_MEASURING,
     SCAN_FINISHED,
     SCAN_STOPPED, /* by `error` */
 };
@@ -34,10 +25,11 @@ struct search_scan {
     struct search_scope scope;
     enum scan_phase phase;
     uint64_t match_count; /* with KNN, it is exact only up to k and the rows that are kept */
-    size_t spare_count;
-    size_t page_size; /* `page` has more rows while spares compete with rewritten ones */
-    /* `nearest` is used only if the k nearest are wanted in another order. */
-    struct top_rows nearest, ranked, page;
+    size_t page_size;
+    size_t measured_count; /* of the page's rows */
+    /* `nearest` is used only if the k nearest are wanted in another order. The page is the rows of
+     * `ranked` from the offset on. */
+    struct top_rows nearest, ranked;
     struct top_rows by_id; /* the rows of `ranked` that wait for their scores */
     struct search_document document;
     struct buffer text;
@@ -68,26 +60,19 @@ struct search_scan *search_scan_create(struct search_index *index,
     scan->scope = *scope;
     uint64_t end = request->offset + request->limit;
     if (request->has_knn) end = MIN(end, request->k);
-    scan->page.count_max = scan->page_size = end > request->offset ? end - request->offset : 0;
-    scan->page.is_descending = request->order != ORDER_BY_KEY && request->is_descending;
-    scan->ranked.is_descending = scan->page.is_descending;
+    scan->page_size = end > request->offset ? end - request->offset : 0;
+    scan->ranked.is_descending = request->order != ORDER_BY_KEY && request->is_descending;
     matches_init(&scan->matches, index, request, scope);
     scan->matches.scores_all = request->order == ORDER_BY_SCORE && scan->page_size > 0;
     return scan;
 }
 
-static void clear_rows(struct search_scan *scan)
-{
-    top_rows_clear(&scan->nearest);
-    top_rows_clear(&scan->ranked);
-    top_rows_clear(&scan->page);
-    top_rows_clear(&scan->by_id);
-}
-
 void search_scan_destroy(struct search_scan *scan)
 {
     if (scan == NULL) return;
-    clear_rows(scan);
+    top_rows_clear(&scan->nearest);
+    top_rows_clear(&scan->ranked);
+    top_rows_clear(&scan->by_id);
     matches_fini(&scan->matches);
     search_document_fini(&scan->document);
     buffer_fini(&scan->text);
@@ -96,19 +81,27 @@ void search_scan_destroy(struct search_scan *scan)
 
 /* ---- A row's values ---- */
 
-static const struct entry *find_entry(const struct search_scope *scope, struct bytes key_bytes)
+const struct entry *search_scope_find(const struct search_scope *scope, struct bytes name,
+                                      const struct access *reader)
 {
-    struct key key = keyspace_key(scope->keyspace, scope->db, key_bytes);
-    struct access access = { .wall_ms = scope->wall_ms, .keeps_clock = true };
-    return keyspace_peek(scope->keyspace, &access, &key);
+    struct key key = keyspace_key(scope->keyspace, scope->db, name);
+    const struct entry *entry;
+    if (scope->moment != NULL && moment_find(scope->moment, &key, &entry)) return entry;
+    /* The key may have expired since the scan began. */
+    struct access access = reader != NULL ? *reader : (struct access){ .wall_ms = scope->wall_ms };
+    access.ignores_expiry = true;
+    entry =
+        (reader != NULL ? keyspace_find_for_read : keyspace_peek)(scope->keyspace, &access, &key);
+    ensure(entry != NULL);
+    return entry;
 }
 
-/* Texts are not copied into the index, so this reads the key as it is now. NULL: it has none. */
+/* Texts are not copied into the index, so this reads the key. NULL: it has none. */
 static struct sort_text *read_sort_text(struct search_scan *scan, struct bytes key, int64_t *work)
 {
     const struct search_definition *definition = scan->index->definition;
     uint32_t field = scan->request->order_index;
-    const struct entry *entry = find_entry(&scan->scope, key);
+    const struct entry *entry = search_scope_find(&scan->scope, key, NULL);
     *work -= 50;
     if (entry == NULL) return NULL;
     enum document_result result =
@@ -153,26 +146,6 @@ static struct ranked_row rank(struct search_scan *scan, struct search_matches *m
     return row;
 }
 
-static void measure(struct search_matches *matches, struct ranked_row *row, int64_t *work)
-{
-    size_t count = matches->request->distance_count;
-    if (count > 0) row->distances = memory_alloc(count * sizeof(double));
-    for (size_t i = 0; i < count; i++)
-        row->distances[i] = matches_distance(matches, row->doc, i, work);
-}
-
-/* Returns the document that the row's key has now, or NULL. */
-static const struct search_doc *current_doc(const struct search_scan *scan,
-                                            const struct search_scope *scope,
-                                            const struct ranked_row *row)
-{
-    const struct doc_table *docs = &scan->index->docs;
-    const struct search_doc *doc = row->doc;
-    if (doc->is_tombstone)
-        doc = doc_table_find(docs, doc_table_hash(docs, doc_key(doc)), doc_key(doc));
-    return doc != NULL && doc_table_is_live(docs, doc) && scope_has(scope, doc) ? doc : NULL;
-}
-
 /* ---- The phases. Each returns true when it is done ---- */
 
 /* The first match comes after the plan, which knows how many there can be. */
@@ -180,9 +153,8 @@ static void size_heaps(struct search_scan *scan)
 {
     const struct search_request *request = scan->request;
     uint64_t estimate = scan->matches.plan.root->estimate;
-    if (scan->page.count_max == 0) return;
-    if (scan->spare_count == 0 && estimate > SHORT_SCAN_MAX) scan->spare_count = SPARE_FACTOR;
-    scan->ranked.count_max = request->offset + scan->page.count_max + scan->spare_count;
+    if (scan->page_size == 0) return;
+    scan->ranked.count_max = request->offset + scan->page_size;
     if (search_scan_ranks_twice(request))
         scan->nearest.count_max = scan->ranked.count_max = request->k;
     top_rows_reserve(&scan->nearest, estimate);
@@ -255,48 +227,17 @@ static bool score_rows(struct search_scan *scan, int64_t *work)
     return true;
 }
 
-static void repeat_with_more_spares(struct search_scan *scan)
+static bool measure_rows(struct search_scan *scan, int64_t *work)
 {
-    if (scan->spare_count >= SEARCH_ROWS_MAX) {
-        snprintf(scan->error.text, sizeof(scan->error.text),
-                 "More than %d of the query's first rows changed while it ran", SEARCH_ROWS_MAX);
-        scan->phase = SCAN_STOPPED;
-        return;
+    size_t count = scan->request->distance_count;
+    while (count > 0 && scan->measured_count < search_scan_row_count(scan)) {
+        struct ranked_row *row = &scan->ranked.rows[scan->request->offset + scan->measured_count++];
+        row->distances = memory_alloc(count * sizeof(double));
+        for (size_t i = 0; i < count; i++)
+            row->distances[i] = matches_distance(&scan->matches, row->doc, i, work);
+        if (--*work <= 0) return false;
     }
-    scan->spare_count = MAX(scan->spare_count, 1) * SPARE_FACTOR;
-    scan->match_count = 0;
-    scan->page.count_max = scan->page_size;
-    scan->phase = SCAN_MATCHING;
-    clear_rows(scan);
-    scan->matches.wanted_count = scan->request->k + scan->spare_count;
-    matches_rewind(&scan->matches);
-}
-
-static bool has_unranked(const struct search_scan *scan)
-{
-    bool has_more = scan->match_count > scan->ranked.count || scan->matches.is_partial;
-    return has_more && !search_scan_ranks_twice(scan->request);
-}
-
-static bool fill_page(struct search_scan *scan, int64_t *work)
-{
-    struct top_rows *ranked = &scan->ranked, *page = &scan->page;
-    top_rows_reserve(page, ranked->count);
-    while (page->count < page->count_max && ranked->first < ranked->count) {
-        struct ranked_row row = ranked->rows[ranked->first++];
-        *work -= row.doc->is_tombstone ? 20 : 2;
-        if (ranked->first <= scan->request->offset || !current_doc(scan, &scan->scope, &row)) {
-            ranked_row_fini(&row);
-        } else {
-            row.checked_id = row.doc->id;
-            measure(&scan->matches, &row, work);
-            top_rows_append(page, row);
-        }
-        if (*work <= 0) return false;
-    }
-    if (page->count == page->count_max || !has_unranked(scan)) return true;
-    repeat_with_more_spares(scan);
-    return false;
+    return true;
 }
 
 static bool run_phase(struct search_scan *scan, int64_t *work)
@@ -306,7 +247,7 @@ static bool run_phase(struct search_scan *scan, int64_t *work)
     case SCAN_RANKING_NEAREST: return rank_nearest(scan, work);
     case SCAN_SORTING: return top_rows_sort(&scan->ranked, work);
     case SCAN_SCORING: return score_rows(scan, work);
-    case SCAN_FILLING: return fill_page(scan, work);
+    case SCAN_MEASURING: return measure_rows(scan, work);
     default: ensure_unreachable();
     }
 }
@@ -315,6 +256,7 @@ enum scan_state search_scan_step(struct search_scan *scan, int64_t *work,
                                  struct search_error *error)
 {
     while (scan->phase < SCAN_FINISHED) {
+        if (scan->phase == SCAN_SORTING) probe_enter(scan->request->probe, STAGE_SORTING, NULL);
         if (run_phase(scan, work)) scan->phase++;
         if (*work <= 0) break;
     }
@@ -323,112 +265,7 @@ enum scan_state search_scan_step(struct search_scan *scan, int64_t *work,
     return SCAN_FAILED;
 }
 
-/* ---- Checking the page ---- */
-
-/* Puts the rows whose keys have been rewritten into an index of their own, and lists their places
- * in `rewritten`, by their ids there. Until it is found there, such a row counts as gone. */
-static struct search_index *index_rewritten(struct search_scan *scan,
-                                            const struct search_scope *now, size_t *rewritten)
-{
-    const struct search_definition *definition = scan->index->definition;
-    struct search_index *copy = search_index_create(definition, &scan->index->docs.rules.hash_key);
-    for (size_t i = 0; i < scan->page.count; i++) {
-        struct ranked_row *row = &scan->page.rows[i];
-        const struct search_doc *doc = current_doc(scan, now, row);
-        if (doc != NULL && doc->id == row->checked_id) continue;
-        row->checked_id = 0;
-        const struct entry *entry = doc == NULL ? NULL : find_entry(now, doc_key(doc));
-        struct search_error ignored;
-        if (entry == NULL || search_document_read(&scan->document, definition, entry, now->wall_ms,
-                                                  &ignored) != DOCUMENT_READ)
-            continue;
-        int64_t work = SEARCH_ANY_WORK;
-        rewritten[copy->docs.last_id] = i;
-        search_index_put(copy, doc_key(doc), doc->slot, &scan->document, &work);
-    }
-    return copy;
-}
-
-/* A rewritten row stays if it still matches, with its new values. That is decided in one step, or a
- * key that is written all the time would never be returned. In an index of just those rows, the
- * step costs about as much as indexing them did. That index has other statistics, so a row keeps
- * its score. */
-static void check_rewritten(struct search_scan *scan, const struct search_scope *now)
-{
-    size_t *rewritten = memory_alloc(scan->page.count * sizeof(*rewritten));
-    struct search_index *copy = index_rewritten(scan, now, rewritten);
-    struct search_matches matches;
-    matches_init(&matches, copy, scan->request, now);
-    matches.plan.has_keys = matches.scores_all = false;
-    int64_t work = SEARCH_ANY_WORK;
-    struct search_match match;
-    enum match_result result;
-    while ((result = matches_next(&matches, &match, &work, &scan->error)) == MATCH_FOUND) {
-        struct ranked_row *row = &scan->page.rows[rewritten[match.doc->id - 1]];
-        match.score = row->score;
-        struct ranked_row renewed = rank(scan, &matches, match, &work);
-        measure(&matches, &renewed, &work);
-        renewed.doc = row->doc;
-        renewed.checked_id = current_doc(scan, now, row)->id;
-        ranked_row_fini(row);
-        *row = renewed;
-    }
-    if (result == MATCH_FAILED) scan->phase = SCAN_STOPPED;
-    matches_fini(&matches);
-    search_index_destroy(copy);
-    memory_free(rewritten);
-}
-
-/* Returns how many rows of the sorted page come after the next spare, which writes can cause. */
-static size_t count_outranked(const struct search_scan *scan)
-{
-    const struct top_rows *ranked = &scan->ranked, *page = &scan->page;
-    if (ranked->first == ranked->count) return has_unranked(scan);
-    size_t count = search_scan_row_count(scan), at = count;
-    while (at > 0 && top_rows_is_before(page, &ranked->rows[ranked->first], &page->rows[at - 1]))
-        at--;
-    return count - at;
-}
-
-bool search_scan_rows_hold(struct search_scan *scan, time_ms wall_ms)
-{
-    ensure(scan->phase == SCAN_FINISHED);
-    struct top_rows *page = &scan->page;
-    struct search_scope now = scan->scope;
-    now.wall_ms = wall_ms;
-    bool has_changes = false, has_rewritten = false;
-    for (size_t i = 0; i < page->count; i++) {
-        const struct search_doc *doc = current_doc(scan, &now, &page->rows[i]);
-        has_changes |= doc == NULL || doc->id != page->rows[i].checked_id;
-        has_rewritten |= doc != NULL && doc != page->rows[i].doc;
-    }
-    if (has_changes) check_rewritten(scan, &now);
-    if (scan->phase == SCAN_STOPPED) return false;
-
-    size_t count = page->count;
-    page->count = 0;
-    for (size_t i = 0; i < count; i++) {
-        if (page->rows[i].checked_id == 0)
-            ranked_row_fini(&page->rows[i]);
-        else
-            page->rows[page->count++] = page->rows[i];
-    }
-    if (page->count < count) {
-        scan->phase = SCAN_FILLING;
-        return false;
-    }
-    bool goes_by_key = scan->request->order == ORDER_BY_KEY && !scan->request->has_knn;
-    if (!has_rewritten || goes_by_key || scan->request->order == ORDER_BY_SCORE) return true;
-    top_rows_sort_again(page);
-    /* Each round takes further spares, so the rounds end however the keys are written. */
-    size_t outranked_count = count_outranked(scan);
-    if (outranked_count == 0) return true;
-    /* Rows beyond the page have been rewritten too. Keeping them would make each round dearer. */
-    while (page->count > scan->page_size) ranked_row_fini(&page->rows[--page->count]);
-    page->count_max = scan->page_size + outranked_count;
-    scan->phase = SCAN_FILLING;
-    return false;
-}
+/* ---- The result ---- */
 
 uint64_t search_scan_total(const struct search_scan *scan)
 {
@@ -437,21 +274,20 @@ uint64_t search_scan_total(const struct search_scan *scan)
 
 size_t search_scan_row_count(const struct search_scan *scan)
 {
-    return MIN(scan->page.count, scan->page_size);
-}
-
-size_t search_scan_held_count(const struct search_scan *scan)
-{
-    return scan->page.count;
+    size_t offset = scan->request->offset;
+    return scan->ranked.count <= offset ? 0 : MIN(scan->ranked.count - offset, scan->page_size);
 }
 
 struct search_row search_scan_row_at(const struct search_scan *scan, size_t index)
 {
-    ensure(index < scan->page.count);
-    const struct ranked_row *row = &scan->page.rows[index];
+    ensure(scan->phase == SCAN_FINISHED && index < search_scan_row_count(scan));
+    const struct ranked_row *row = &scan->ranked.rows[scan->request->offset + index];
     struct bytes text =
         row->text != NULL ? bytes_of(row->text->data, row->text->size) : BYTES_EMPTY;
-    return (struct search_row){
-        doc_key(row->doc), row->distances, { row->number, row->remainder }, text, row->score
-    };
+    return (struct search_row){ .key = doc_key(row->doc),
+                                .distances = row->distances,
+                                .sort_number = { row->number, row->remainder },
+                                .sort_text = text,
+                                .score = row->score,
+                                .doc = row->doc };
 }

@@ -185,6 +185,7 @@ static enum iterator_answer ask_term(struct search_scores *scores, struct score_
     struct iterator_context *context = &scores->plan.context;
     struct postings_cursor *cursor = &term->iterator->term.cursor;
     uint64_t id = scores->id, version = context->index->version;
+    probe_enter(context->probe, STAGE_MATCHING, term->node);
     postings_seek(cursor, (struct posting){ id, 0 }, version, context->work);
     while (cursor->posting.id == id) {
         if (takes_position(scores, term) && !count_stop_words(context, term)) return ANSWER_OPEN;

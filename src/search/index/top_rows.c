@@ -35,13 +35,6 @@ static inline bool comes_before(const struct top_rows *top, const struct ranked_
     return bytes_compare(key, doc_key(b->doc)) < 0;
 }
 
-bool top_rows_is_before(const struct top_rows *top, const struct ranked_row *a,
-                        const struct ranked_row *b)
-{
-    int64_t work = SEARCH_ANY_WORK;
-    return comes_before(top, a, b, &work);
-}
-
 struct row_comparison {
     const struct top_rows *top; /* borrowed */
     int64_t *work;              /* borrowed */
@@ -85,18 +78,12 @@ void top_rows_reserve(struct top_rows *top, size_t count)
     top->capacity = count;
 }
 
-void top_rows_append(struct top_rows *top, struct ranked_row row)
-{
-    ensure(top->count < top->count_max);
-    if (top->count == top->capacity) top_rows_reserve(top, 2 * top->count + 16);
-    top->rows[top->count++] = row;
-}
-
 void top_rows_offer(struct top_rows *top, struct ranked_row row, int64_t *work)
 {
     ensure(top->sorted_count == 0);
     if (top->count < top->count_max) {
-        top_rows_append(top, row);
+        if (top->count == top->capacity) top_rows_reserve(top, 2 * top->count + 16);
+        top->rows[top->count++] = row;
         lift(top, top->count - 1, work);
     } else if (top->count > 0 && comes_before(top, &row, &top->rows[0], work)) {
         ranked_row_fini(&top->rows[0]);
@@ -116,13 +103,4 @@ bool top_rows_sort(struct top_rows *top, int64_t *work)
         if (--*work <= 0) return false;
     }
     return true;
-}
-
-void top_rows_sort_again(struct top_rows *top)
-{
-    ensure(top->first == 0);
-    int64_t work = SEARCH_ANY_WORK;
-    for (size_t i = 1; i < top->count; i++) lift(top, i, &work);
-    top->sorted_count = 0;
-    top_rows_sort(top, &work);
 }

@@ -17,11 +17,8 @@ struct ranked_row {
     int32_t remainder;            /* of `number`, as in struct numeric */
     struct sort_text *text;       /* owned, or NULL */
     double score;                 /* if the request wants it */
-    union {
-        uint64_t checked_id; /* on a page: of the key's last document that is known to match */
-        size_t place;        /* while it waits for its score: where that belongs */
-    };
-    double *distances; /* on a page; owned, or NULL */
+    size_t place;                 /* while it waits for its score: where that belongs */
+    double *distances;            /* on a page; owned, or NULL */
 };
 
 void ranked_row_fini(struct ranked_row *row);
@@ -43,11 +40,5 @@ void top_rows_reserve(struct top_rows *top, size_t count);
 void top_rows_offer(struct top_rows *top, struct ranked_row row, int64_t *work);
 /* True when the rows are in order. None may be offered once this was called. */
 bool top_rows_sort(struct top_rows *top, int64_t *work);
-
-bool top_rows_is_before(const struct top_rows *top, const struct ranked_row *a,
-                        const struct ranked_row *b);
-/* These are for rows that are no heap. */
-void top_rows_append(struct top_rows *top, struct ranked_row row);
-void top_rows_sort_again(struct top_rows *top);
 
 #endif

@@ -210,22 +210,59 @@ static void add_node(struct explainer *explainer, const struct query_node *node,
     buffer_printf(explainer->text, "%*s}\n", 2 * depth, "");
 }
 
-bool search_explain(const struct search_definition *definition,
-                    const struct search_request *request, struct buffer *into,
-                    struct search_error *error)
+static void add_inline(struct explainer *explainer, const struct query_node *node)
+{
+    add_head(explainer, node);
+    add_attributes(explainer, node);
+    if (node->first_child == NULL) return;
+    add(explainer, " {");
+    for (const struct query_node *child = node->first_child;
+         child != NULL && explainer->text->size <= explainer->size_max; child = child->next) {
+        add(explainer, " ");
+        add_inline(explainer, child);
+    }
+    add(explainer, " }");
+}
+
+static void add_knn(struct explainer *explainer, const struct search_request *request)
+{
+    buffer_printf(explainer->text, "KNN %llu ", (unsigned long long)request->k);
+    add_field(explainer, request->knn.field);
+    add_distance_name(explainer, &request->knn);
+}
+
+static struct explainer explainer_of(const struct search_definition *definition,
+                                     struct buffer *into, size_t size_max)
 {
     struct explainer explainer = { .definition = definition,
                                    .text = into,
-                                   .size_max = into->size + SEARCH_EXPLANATION_SIZE_MAX };
+                                   .size_max = into->size + size_max };
     for (size_t i = 0; i < definition->field_count; i++) {
         const struct search_field *field = &definition->fields[i];
         if (field->type == FIELD_TEXT && !(field->flags & FIELD_NOINDEX))
             text_fields_add(&explainer.all_fields, field->text_index);
     }
+    return explainer;
+}
+
+void search_explain_clause(const struct search_definition *definition,
+                           const struct search_request *request, const struct query_node *clause,
+                           size_t size_max, struct buffer *into)
+{
+    struct explainer explainer = explainer_of(definition, into, size_max);
+    if (clause != NULL)
+        add_inline(&explainer, clause);
+    else
+        add_knn(&explainer, request);
+}
+
+bool search_explain(const struct search_definition *definition,
+                    const struct search_request *request, struct buffer *into,
+                    struct search_error *error)
+{
+    struct explainer explainer = explainer_of(definition, into, SEARCH_EXPLANATION_SIZE_MAX);
     if (request->has_knn) {
-        buffer_printf(into, "KNN %llu ", (unsigned long long)request->k);
-        add_field(&explainer, request->knn.field);
-        add_distance_name(&explainer, &request->knn);
+        add_knn(&explainer, request);
         add(&explainer, " {\n");
     }
     add_node(&explainer, request->query, request->has_knn);

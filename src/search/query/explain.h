@@ -9,5 +9,9 @@
 bool search_explain(const struct search_definition *definition,
                     const struct search_request *request, struct buffer *into,
                     struct search_error *error);
+/* Appends one clause as one line; with NULL, the request's KNN. It stops soon after `size_max`. */
+void search_explain_clause(const struct search_definition *definition,
+                           const struct search_request *request, const struct query_node *clause,
+                           size_t size_max, struct buffer *into);
 
 #endif

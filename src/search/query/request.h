@@ -7,6 +7,7 @@
 #include "search/definition.h"
 #include "search/numeric.h"
 #include "search/points.h"
+#include "search/profile.h"
 
 enum query_kind {
     QUERY_ALL,
@@ -191,6 +192,7 @@ struct search_request {
     /* Only for 0.6: a part of the query that such a node would read otherwise, or NULL. */
     const char *new_in_0_7;
 
+    struct query_probe *probe;     /* borrowed; NULL unless the query is profiled */
     struct search_request *second; /* owned; the vector search of FT.HYBRID, or NULL */
     struct arena arena;            /* all that the request points to lies in it */
 };

@@ -82,8 +82,6 @@ bool vector_scan_distance(struct vector_scan *scan, uint64_t id, double *distanc
 size_t vector_scan_next(struct vector_scan *scan, struct vector_hit *hits, size_t capacity,
                         int64_t *work);
 bool vector_scan_is_done(const struct vector_scan *scan);
-/* Lets vector_scan_next begin again with the same documents. */
-void vector_scan_rewind(struct vector_scan *scan);
 
 /* ---- A scan's use of the graph ---- */
 

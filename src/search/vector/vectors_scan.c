@@ -103,9 +103,3 @@ size_t vector_scan_next(struct vector_scan *scan, struct vector_hit *hits, size_
     }
     return count;
 }
-
-void vector_scan_rewind(struct vector_scan *scan)
-{
-    vector_scan_end_search(scan);
-    scan->cursor = 1;
-}

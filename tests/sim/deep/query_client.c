@@ -152,7 +152,7 @@ void query_clients_observe(struct deep *deep, unsigned who)
      * therefore works freely only in the first quarter of each second, or for a backfill. In the
      * second quarter it crawls, so that queries meet graphs in the middle of a change. */
     struct node *node = deep->nodes[who].node;
-    bool works = catalog_lag(node->catalog).backfill_count > 0 || deep->now_ms % 1000 < 250;
+    bool works = catalog_lag(node->catalog)->backfill_count > 0 || deep->now_ms % 1000 < 250;
     search_fix_work(node, works ? -1 : deep->now_ms % 1000 < 500 ? SCANT_WORK : 0);
     close_shown_writes(deep, who);
 

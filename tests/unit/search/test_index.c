@@ -56,6 +56,11 @@ static void put_values(unsigned key, struct search_value *values, size_t count)
     struct search_document document = { values, count, .expiry_ms = expiry_ms,
                                         .due_ms = TIME_NEVER };
     search_index_put(the_index, key_of(key), key % 8, &document, &(int64_t){ 0 });
+    while (search_index_is_writing(the_index)) {
+        int64_t work = 100;
+        search_index_write_on(the_index, &work);
+        if (work < -3000) ck_abort_msg("a step of writing took %d", (int)(100 - work));
+    }
 }
 
 /* The document has a common word and tag, and a word, a tag and a number of its version. */
@@ -112,7 +117,7 @@ static int64_t finish_scan(void)
         state = search_scan_step(scan, &work, &error);
         if (work < -300) ck_abort_msg("a step of a scan took %d", (int)(100 - work));
         step_count++;
-    } while (state == SCAN_MORE || (state == SCAN_DONE && !search_scan_rows_hold(scan, 1000)));
+    } while (state == SCAN_MORE);
     return state == SCAN_DONE ? (int64_t)search_scan_total(scan) : -1;
 }
 
@@ -270,13 +275,70 @@ TEST(too_many_expansions_are_an_error_and_count_over_the_whole_query)
     ck_assert_ptr_nonnull(strstr(error.text, "more than 100000"));
 }
 
-TEST(deleted_rows_give_way_even_beyond_the_spare_ones)
+TEST(a_scan_keeps_the_rows_that_are_deleted_meanwhile)
 {
     fill(5000);
     begin_scan("*");
-    while (search_scan_step(scan, &(int64_t){ 1000 }, &error) == SCAN_MORE) continue;
+    ck_assert(search_scan_step(scan, &(int64_t){ 1000 }, &error) == SCAN_MORE);
     for (unsigned key = 0; key < 3000; key++) search_index_remove(the_index, key_of(key));
+    search_index_tidy(the_index, &(int64_t){ SEARCH_ANY_WORK });
     ck_assert_int_eq(finish_scan(), 5000);
     ck_assert_uint_eq(search_scan_row_count(scan), 10);
-    ck_assert(bytes_equal(search_scan_row_at(scan, 0).key, key_of(3000)));
+    ck_assert(bytes_equal(search_scan_row_at(scan, 0).key, key_of(0)));
+}
+
+static void begin_large_document(unsigned key)
+{
+    buffer_clear(&text);
+    for (unsigned i = 0; i < 20000; i++) buffer_printf(&text, "large%u ", i);
+    struct search_value value = { TEXT_FIELD, { 0 }, buffer_bytes(&text) };
+    struct search_document document = { &value, 1, .expiry_ms = EXPIRY_NONE, .due_ms = TIME_NEVER };
+    search_index_put(the_index, key_of(key), key % 8, &document, &(int64_t){ 0 });
+    ck_assert(search_index_is_writing_key(the_index, key_of(key)));
+}
+
+TEST(a_large_document_replaces_the_old_one_at_once_when_its_last_slice_is_written)
+{
+    put(1, 1);
+    begin_large_document(1);
+    unsigned slice_count = 0;
+    for (; search_index_is_writing(the_index); slice_count++) {
+        ck_assert_int_eq(count("common"), 1);
+        ck_assert_int_eq(count("large0"), 0);
+        search_index_write_on(the_index, &(int64_t){ 5000 });
+    }
+    ck_assert_uint_gt(slice_count, 20);
+    ck_assert_int_eq(count("common"), 0);
+    ck_assert_int_eq(count("\"large0 large1\" \"large19998 large19999\""), 1);
+}
+
+TEST_LOOP(a_large_document_that_is_removed_half_written_leaves_nothing, 0, 2)
+{
+    put(1, 1);
+    begin_large_document(1);
+    for (int i = 0; i < 40; i++) search_index_write_on(the_index, &(int64_t){ 5000 });
+    ck_assert(search_index_is_writing(the_index));
+    ck_assert(_i == 0 ? search_index_remove(the_index, key_of(1))
+                      : search_index_drop_slot(the_index, 1));
+    ck_assert(!search_index_is_writing(the_index));
+    ck_assert_int_eq(count("large0|common"), 0);
+    end_scan();
+    tidy();
+    ck_assert_uint_eq(stats().document_count + stats().term_count + stats().record_count, 0);
+    ck_assert_uint_eq(stats().dead_bytes, 0);
+}
+
+TEST(a_wide_or_costs_no_more_than_its_operands)
+{
+    fill(20000);
+    unsigned step_counts[2];
+    for (unsigned i = 0, width = 100; i < 2; i++, width *= 10) {
+        buffer_clear(&text);
+        for (unsigned n = 0; n < width; n++)
+            buffer_printf(&text, "%s@n:[%u %u]", n > 0 ? "|" : "", 17 * n, 17 * n);
+        buffer_append_byte(&text, '\0');
+        ck_assert_int_eq(count(text.data), width);
+        step_counts[i] = step_count;
+    }
+    ck_assert_uint_le(step_counts[1], 12 * step_counts[0]);
 }

@@ -1,8 +1,10 @@
 /* Scans against a naive model. Several run side by side in tiny slices, and between those, keys are
- * written, deleted and expire, slots are dropped, and the index is tidied. */
+ * written, deleted and expire, and the index is tidied. Each must give exactly the result of the
+ * moment at which it began. */
 #include "base/digest.h"
 #include "base/memory.h"
 #include "search/index/scan.h"
+#include "search/moment.h"
 #include "types/hash.h"
 #include <fnmatch.h>
 #include <math.h>
@@ -41,10 +43,12 @@ struct model_row {
     int key;
     double value; /* NaN: none */
     char text[64];
+    double distance;
 };
 
 struct model_scan {
     struct search_scan *scan;
+    struct moment moment;
     struct search_request request;
     struct query_node nodes[400];
     size_t node_count;
@@ -63,11 +67,14 @@ static struct prng prng;
 static struct keyspace *keyspace;
 static struct search_definition *definition;
 static struct search_index *the_index;
+static struct memory_quota quota = { .bytes_max = SIZE_MAX };
+static struct old_values old_values;
+static struct model_scan scans[3];
 static struct search_document document;
 static struct model_doc docs[KEYS_MAX];
 static char names[KEYS_MAX][16];
 static int key_count;
-static uint64_t write_count, row_count, refill_count, kept_rewritten_count;
+static uint64_t write_count, row_count, rewritten_count;
 static time_ms wall_ms;
 
 static int below(int limit)
@@ -110,11 +117,14 @@ static void set_up(bool has_language_field)
     for (int i = 0; i < KEYS_MAX; i++) snprintf(names[i], sizeof(names[i]), "k%d", i);
     memset(docs, 0, sizeof(docs));
     wall_ms = 1000;
-    row_count = refill_count = kept_rewritten_count = 0;
+    row_count = rewritten_count = 0;
+    old_values_init(&old_values, keyspace, &quota);
 }
 
 static void tear_down(void)
 {
+    old_values_detach(&old_values);
+    old_values_fini(&old_values);
     search_index_destroy(the_index);
     search_definition_destroy(definition);
     keyspace_destroy(keyspace);
@@ -136,8 +146,25 @@ static void print_tags(const struct model_doc *doc, char text[64])
              doc->tag_count > 1 ? words[doc->tags[1]] : "");
 }
 
+static void keep_old_value(int key)
+{
+    struct key name = keyspace_key(keyspace, 0, bytes_text(names[key]));
+    const struct entry *entry =
+        keyspace_peek(keyspace, &(struct access){ .ignores_expiry = true }, &name);
+    if (entry != NULL && !list_is_empty(&old_values.moments))
+        old_values_keep(&old_values, &name, entry);
+}
+
+static void end_scan(struct model_scan *scan)
+{
+    search_scan_destroy(scan->scan);
+    scan->scan = NULL;
+    if (moment_is_open(&scan->moment)) moment_close(&scan->moment);
+}
+
 static void store(int key)
 {
+    keep_old_value(key);
     struct model_doc *doc = &docs[key];
     struct hash *hash = hash_create();
     hash_put(&hash, &value_rules_preset, BYTES("other"),
@@ -167,6 +194,7 @@ static void store(int key)
     ck_assert(search_document_read(&document, definition, entry, wall_ms,
                                    &(struct search_error){ 0 }) == DOCUMENT_READ);
     search_index_put(the_index, name.bytes, (uint32_t)(key % SLOTS), &document, &(int64_t){ 0 });
+    ck_assert(!search_index_is_writing(the_index));
     doc->exists = true;
     doc->written = ++write_count;
 }
@@ -215,6 +243,7 @@ static void write_doc(int key)
 
 static void forget(int key)
 {
+    keep_old_value(key);
     struct key name = keyspace_key(keyspace, 0, bytes_text(names[key]));
     keyspace_delete(keyspace, &(struct access){ 0 }, &name);
     docs[key].exists = false;
@@ -237,6 +266,8 @@ static void disturb(void)
         delete_doc(below(key_count));
     } else if (choice < 652) {
         int slot = below(SLOTS);
+        /* As in run.c, the scans begin anew. */
+        for (size_t i = 0; i < COUNT_OF(scans); i++) end_scan(&scans[i]);
         search_index_drop_slot(the_index, (uint32_t)slot);
         for (int key = slot; key < key_count; key += SLOTS) forget(key);
     } else if (choice < 670) {
@@ -533,7 +564,7 @@ static bool sorts_by_text(const struct search_request *request)
 static struct model_row row_of(const struct model_scan *scan, int key)
 {
     const struct search_request *request = &scan->request;
-    struct model_row row = { .key = key };
+    struct model_row row = { .key = key, .distance = distance_of(scan, &docs[key]) };
     if (sorts_by_text(request) && docs[key].tag_count == 0)
         row.value = NAN;
     else if (sorts_by_text(request))
@@ -579,57 +610,29 @@ static void begin(struct model_scan *scan)
     for (size_t i = 0; i < scan->row_count; i++) scan->rows[i] = row_of(scan, scan->rows[i].key);
     sort_rows(scan, request->is_descending);
     scan->written = write_count;
-    struct search_scope scope = { keyspace, 0, wall_ms, scan->has_slots ? scan->slots : NULL };
+    moment_open(&scan->moment, &old_values);
+    struct search_scope scope = { keyspace, 0, wall_ms, scan->has_slots ? scan->slots : NULL,
+                                  &scan->moment };
     scan->scan = search_scan_create(the_index, request, &scope);
-}
-
-/* Each row matches now, and they are in the order of their present values. Returns the last. */
-static struct model_row check_rows(const struct model_scan *scan, bool is_on_page[KEYS_MAX])
-{
-    struct model_row before = { 0 };
-    is_descending = scan->request.is_descending;
-    for (size_t i = 0; i < search_scan_row_count(scan->scan); i++) {
-        struct search_row row = search_scan_row_at(scan->scan, i);
-        char name[16];
-        bytes_to_text(row.key, name, sizeof(name));
-        struct model_row now = row_of(scan, atoi(name + 1));
-        bool has_distance = scan->request.distance_count == 0 ||
-                            row.distances[0] == distance_of(scan, &docs[now.key]);
-        if (!key_matches(scan, now.key)) ck_abort_msg("%s does not match", name);
-        if (!has_distance) ck_abort_msg("%s has a wrong distance", name);
-        if (i > 0 && compare_rows(&before, &now) >= 0) ck_abort_msg("%s is out of order", name);
-        is_on_page[now.key] = true;
-        kept_rewritten_count += docs[now.key].written > scan->written;
-        before = now;
-    }
-    return before;
 }
 
 static void check(const struct model_scan *scan)
 {
     const struct search_request *request = &scan->request;
-    uint64_t k = request->has_knn ? request->k : UINT64_MAX;
-    ck_assert_uint_eq(search_scan_total(scan->scan), MIN(scan->row_count, k));
-    bool is_on_page[KEYS_MAX] = { false };
-    struct model_row last = check_rows(scan, is_on_page);
-    /* Texts are read when their documents are met, so writes can change the order of the scan. */
-    if (sorts_by_text(request) && write_count > scan->written) return;
-
-    /* The page has rows from behind the offset. An unchanged one is missing only if the page is
-     * full, and all its rows come earlier by their present values. */
-    uint64_t end = MIN(request->offset + request->limit, k), found = 0;
-    bool is_full = request->offset + search_scan_row_count(scan->scan) == end;
-    for (size_t i = request->offset; i < scan->row_count && request->offset < end; i++) {
-        int key = scan->rows[i].key;
-        found += is_on_page[key];
-        if (is_on_page[key] || docs[key].written > scan->written || !key_matches(scan, key))
-            continue;
-        if (!is_full || compare_rows(&scan->rows[i], &last) < 0)
-            ck_abort_msg("%s is missing", names[key]);
+    uint64_t total = MIN(scan->row_count, request->has_knn ? request->k : UINT64_MAX);
+    ck_assert_uint_eq(search_scan_total(scan->scan), total);
+    size_t count = MIN(total - MIN(request->offset, total), request->limit);
+    ck_assert_uint_eq(search_scan_row_count(scan->scan), count);
+    for (size_t i = 0; i < count; i++) {
+        struct search_row row = search_scan_row_at(scan->scan, i);
+        const struct model_row *wanted = &scan->rows[request->offset + i];
+        if (!bytes_equal(row.key, bytes_text(names[wanted->key])))
+            ck_abort_msg("row %zu is not %s", i, names[wanted->key]);
+        if (request->distance_count > 0 && row.distances[0] != wanted->distance)
+            ck_abort_msg("%s has a wrong distance", names[wanted->key]);
+        rewritten_count += docs[wanted->key].written > scan->written;
     }
-    ck_assert(found == 0 || request->offset + found <= end);
-    ck_assert_uint_eq(found, search_scan_row_count(scan->scan));
-    row_count += found;
+    row_count += count;
 }
 
 static void step(struct model_scan *scan, int work_max)
@@ -640,23 +643,15 @@ static void step(struct model_scan *scan, int work_max)
     if (state == SCAN_FAILED) ck_abort_msg("%s", error.text);
     if (state == SCAN_MORE && below(3000) > 0) return;
     if (state == SCAN_DONE) {
-        /* Checking the page takes one step, so its cost must not grow with the writes. */
-        ck_assert_uint_le(search_scan_held_count(scan->scan), 2 * scan->request.limit);
         for (int i = below(2) ? 0 : below(8); i > 0; i--) disturb();
-        if (!search_scan_rows_hold(scan->scan, wall_ms)) {
-            refill_count++;
-            return;
-        }
-        check(scan);
+        if (scan->scan != NULL) check(scan);
     }
-    search_scan_destroy(scan->scan);
-    scan->scan = NULL;
+    end_scan(scan);
 }
 
 /* The first argument multiplies the length of a run. */
 TEST_LOOP(scans_agree_with_a_naive_model_whatever_happens_between_their_steps, 0, 12)
 {
-    static struct model_scan scans[3];
     set_up(_i % 3 == 0);
     prng_init(&prng, (uint64_t)_i);
     key_count = (int[]){ 12, 60, 200, KEYS_MAX }[_i % 4];
@@ -667,11 +662,10 @@ TEST_LOOP(scans_agree_with_a_naive_model_whatever_happens_between_their_steps, 0
         step(&scans[below(i / 1000 % 2 ? 3 : 1)], work_max);
         if (below(_i < 8 ? 10 : 1) == 0) disturb();
     }
-    for (size_t i = 0; i < COUNT_OF(scans); i++) {
-        search_scan_destroy(scans[i].scan);
-        scans[i].scan = NULL;
-    }
-    ck_assert(row_count > 100 && refill_count > 0 && kept_rewritten_count > 0);
+    for (size_t i = 0; i < COUNT_OF(scans); i++) end_scan(&scans[i]);
+    ck_assert(row_count > 100 && rewritten_count > 0);
+    old_values_tidy(&old_values, &(int64_t){ SEARCH_ANY_WORK });
+    ck_assert_uint_eq(old_values.bytes, 0);
 
     for (int key = 0; key < key_count; key++) delete_doc(key);
     search_index_tidy(the_index, &(int64_t){ SEARCH_ANY_WORK });

@@ -101,6 +101,8 @@ static void put_hash(int key, struct hash *hash)
     struct search_document document = { 0 };
     ck_assert(search_document_read(&document, definition, entry, 1000, &error) == DOCUMENT_READ);
     search_index_put(the_index, name.bytes, (uint32_t)key % 2, &document, &(int64_t){ 0 });
+    if (search_index_is_writing(the_index))
+        search_index_write_on(the_index, &(int64_t){ SEARCH_ANY_WORK });
     search_document_fini(&document);
 }
 
@@ -453,7 +455,7 @@ static bool is_close(double a, double b)
 }
 
 /* Returns how many rows tie with the one before them. */
-static unsigned check_page(const double scores[KEYS], uint64_t written)
+static unsigned check_page(const double scores[KEYS])
 {
     size_t count = search_scan_row_count(scan);
     bool goes_by_score = request->order == ORDER_BY_SCORE;
@@ -473,28 +475,24 @@ static unsigned check_page(const double scores[KEYS], uint64_t written)
         before = row;
     }
     for (int key = 0; goes_by_score && key < KEYS; key++) {
-        if (isnan(scores[key]) || (on_page | written) >> key & 1) continue;
+        if (isnan(scores[key]) || on_page >> key & 1) continue;
         if (count < request->limit || scores[key] > before.score * (1 + 1e-6))
             ck_abort_msg("%.*s: %d is missing", (int)text.size, text.data, key);
     }
     return tie_count;
 }
 
-/* Returns a bit for the key that it has written, if any. */
-static uint64_t disturb(void)
+static void disturb(void)
 {
     int key = below(KEYS), choice = below(10);
     if (choice < 4) {
         search_index_tidy(the_index, &(int64_t){ 1 + below(1000) });
-        return 0;
-    }
-    if (choice == 4) {
+    } else if (choice == 4) {
         search_index_remove(the_index, key_of(key));
         docs[key].exists = false;
     } else {
         write_doc(key);
     }
-    return (uint64_t)1 << key;
 }
 
 /* The first argument multiplies the length of a run. */
@@ -509,15 +507,14 @@ TEST_LOOP(scores_are_those_of_a_naive_model_when_the_scan_began, 0, 3)
         gather_statistics();
         double scores[KEYS];
         for (int key = 0; key < KEYS; key++) scores[key] = score_of(&docs[key]);
-        uint64_t written = 0;
         for (int left = below(10);;) {
             enum scan_state state =
                 search_scan_step(scan, &(int64_t){ 1 + below(work_max) }, &error);
             if (state == SCAN_FAILED) ck_abort_msg("%s", error.text);
-            if (below(1 + 200 / work_max) == 0 && left-- > 0) written |= disturb();
-            if (state == SCAN_DONE && search_scan_rows_hold(scan, 1000)) break;
+            if (below(1 + 200 / work_max) == 0 && left-- > 0) disturb();
+            if (state == SCAN_DONE) break;
         }
-        tie_count += check_page(scores, written);
+        tie_count += check_page(scores);
         row_count += (unsigned)search_scan_row_count(scan);
     }
     ck_assert_uint_gt(row_count, 1000);

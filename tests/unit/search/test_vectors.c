@@ -134,8 +134,6 @@ static void step(struct model_scan *model, struct prng *prng)
     for (size_t key = 0; key < KEYS; key++)
         expect(model->was_hit[key] == (model->documents[key].count > 0));
     memset(model->was_hit, 0, sizeof(model->was_hit));
-    vector_scan_rewind(model->scan);
-    if (prng_below(prng, 8) == 0) return;
     vector_scan_destroy(model->scan);
     model->scan = NULL;
 }

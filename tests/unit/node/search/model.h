@@ -87,17 +87,10 @@ static inline int model_field(const struct entry *entry, const char *name, time_
     return size;
 }
 
-static inline struct model_document model_read(const struct node *node, uint32_t db,
-                                               const struct model_index *index, int number)
+static inline struct model_document model_read_entry(const struct model_index *index,
+                                                     const struct entry *entry, time_ms wall_ms)
 {
     struct model_document document = { .n = __builtin_nan(""), .v = __builtin_nan("") };
-    if (number < index->first_key || number >= index->end_key) return document;
-    struct name name = key_name(number);
-    struct key key = keyspace_key(node->keyspace, db, bytes_text(name.text));
-    time_ms wall_ms = node->clock.wall_ms;
-    /* This access deletes nothing, so the model does not do the index's work for it. */
-    const struct entry *entry =
-        keyspace_peek(node->keyspace, &(struct access){ .wall_ms = wall_ms }, &key);
     if (entry == NULL || entry_type(entry) != (index->is_json ? VALUE_JSON : VALUE_HASH))
         return document;
 
@@ -122,6 +115,19 @@ static inline struct model_document model_read(const struct node *node, uint32_t
         if (!document.n_misfits) document.n = n;
     }
     return document;
+}
+
+static inline struct model_document model_read(const struct node *node, uint32_t db,
+                                               const struct model_index *index, int number)
+{
+    struct name name = key_name(number);
+    struct key key = keyspace_key(node->keyspace, db, bytes_text(name.text));
+    time_ms wall_ms = node->clock.wall_ms;
+    /* This access deletes nothing, so the model does not do the index's work for it. */
+    const struct entry *entry =
+        keyspace_peek(node->keyspace, &(struct access){ .wall_ms = wall_ms }, &key);
+    bool is_covered = number >= index->first_key && number < index->end_key;
+    return model_read_entry(index, is_covered ? entry : NULL, wall_ms);
 }
 
 /* ---- Queries ---- */

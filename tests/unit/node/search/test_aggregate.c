@@ -72,15 +72,8 @@ static void change_keys(const char *fields, int first, int count)
     buffer_fini(&lines);
 }
 
-static long sum_of(const char *reply)
-{
-    const char *start = "*2\r\n:1\r\n*4\r\n$1\r\ng\r\n$1\r\na\r\n$1\r\ns\r\n$";
-    ck_assert_msg(strncmp(reply, start, strlen(start)) == 0, "%s", reply);
-    return strtol(strchr(reply + strlen(start), '\n'), NULL, 10);
-}
-
 /* The changed keys are either left stale, or indexed at once. */
-TEST_LOOP(a_key_that_changes_meanwhile_counts_only_if_it_still_matches, 0, 2)
+TEST_LOOP(a_key_that_changes_meanwhile_counts_as_it_was, 0, 2)
 {
     search_fix_work(shell.node, _i * 100000000);
     SAY(ASKER, SUMS);
@@ -89,10 +82,7 @@ TEST_LOOP(a_key_that_changes_meanwhile_counts_only_if_it_still_matches, 0, 2)
     change_keys("x 2", 100, 200);
     HEARS(ASKER, "");
     shell_pass(&shell, 2000);
-    /* A key that was read before its change counts 1, and few were. */
-    long sum = sum_of(shell_heard(&shell, ASKER));
-    ck_assert_int_gt(sum, KEY_COUNT + 50);
-    ck_assert_int_le(sum, KEY_COUNT + 200);
+    HEARS(ASKER, GROUP("30000"));
 }
 
 TEST_LOOP(counts_by_tag_are_those_of_the_beginning, 0, 2)

@@ -236,7 +236,11 @@ TEST(vectors_that_are_not_linked_yet_are_found)
     put(0, 2000, NULL);
     settle();
     search_fix_work(shell.node, 0);
-    put(2000, 1000, NULL);
+    /* A query reads the stale keys, so that their writer need not wait. */
+    for (int first = 2000; first < 3000; first += 100) {
+        put(first, 100, NULL);
+        ask("FT.SEARCH i * LIMIT 0 0\r\n");
+    }
     ck_assert_double_ge(graph_recall(), 0.97);
     ck_assert_uint_eq(totals().unlinked_count, 1000);
 }

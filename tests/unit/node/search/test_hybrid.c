@@ -65,14 +65,14 @@ static void tear_down(void)
 TEST_FIXTURE(set_up, tear_down);
 
 /* The changed keys are either left stale, or indexed at once. */
-TEST_LOOP(a_key_that_leaves_the_filter_meanwhile_is_found_by_neither_search, 0, 2)
+TEST_LOOP(a_key_that_leaves_the_filter_meanwhile_is_still_found, 0, 2)
 {
     search_fix_work(shell.node, _i * 100000000);
     SAY(ASKER, COUNTS);
     write_keys("g b", 0, 50);
     HEARS(ASKER, "");
     shell_pass(&shell, 5000);
-    HEARS_OF(ASKER, "+results\r\n*1\r\n*4\r\n$1\r\ng\r\n$1\r\na\r\n$1\r\nc\r\n$5\r\n29950\r\n");
+    HEARS_OF(ASKER, "+results\r\n*1\r\n*4\r\n$1\r\ng\r\n$1\r\na\r\n$1\r\nc\r\n$5\r\n30000\r\n");
 }
 
 /* A new key would be first in the vector search, which runs second. */

@@ -2,13 +2,15 @@
  * change keys. The arguments are a number of seeds and the first one; EIR_TRACE shows the requests.
  *
  * Indexing gets so little work that stale keys and backfills outlast many writes. Besides the
- * queries of clients there is one on each node that advances by a few units between the writes. */
+ * queries of clients there is one on each node that advances by a few units between the writes. Its
+ * total, its rows and their content must be exactly those of the moment at which it began. */
 #include "fuzz/two_nodes.h"
 #include "keyspace/defrag.h"
 #include "model.h"
 #include "node/search/search.h"
 #include "repl/backlog.h"
 #include "resp/read.h"
+#include "search/catalog_internal.h"
 #include "search/run.h"
 #include <stdarg.h>
 
@@ -20,13 +22,14 @@
 
 enum index_state { INDEX_ABSENT, INDEX_NARROW, INDEX_WIDE };
 
-/* A query that runs in tiny slices, and the keys that have matched since it began. */
+/* A query that runs in tiny slices, and what the model has found at its moment. */
 struct slow_query {
     struct search_run *run;
     struct model_query query;
     const struct model_index *index;
     uint32_t db;
-    uint64_t always, ever;
+    uint64_t attempt, matches;
+    struct model_document documents[KEY_COUNT];
 };
 
 static struct trial {
@@ -42,7 +45,7 @@ static struct trial {
 
 /* How often the checks have had something to find, over all seeds. */
 static struct {
-    uint64_t rows[2], slow_rows, slow_changes, backfills, evicted, full_syncs;
+    uint64_t rows[2], slow_rows, slow_changes, old_values, backfills, evicted, full_syncs;
 } seen;
 
 #define EXPECT(condition)                                                                          \
@@ -64,11 +67,21 @@ static struct node *node_at(int side)
 
 static void check_node(const struct node *node)
 {
-    struct slow_query *slow = &trial.slow[node == node_at(REPLICA)];
-    if (slow->run == NULL) return;
-    uint64_t keys = model_filter(node, slow->db, slow->index, &slow->query);
-    slow->always &= keys;
-    slow->ever |= keys;
+    (void)node;
+}
+
+/* Called when any query of that node begins. */
+static bool note_moment(void *context, time_ms wall_ms)
+{
+    struct slow_query *slow = context;
+    if (slow->run == NULL || search_run_attempt(slow->run) == slow->attempt) return true;
+    const struct node *node = node_at(slow == &trial.slow[REPLICA]);
+    EXPECT(wall_ms == node->clock.wall_ms);
+    slow->attempt = search_run_attempt(slow->run);
+    slow->matches = model_filter(node, slow->db, slow->index, &slow->query);
+    for (int key = 0; key < KEY_COUNT; key++)
+        slow->documents[key] = model_read(node, slow->db, slow->index, key);
+    return true;
 }
 
 /* ---- The nodes and their clients ---- */
@@ -300,6 +313,7 @@ static const char *const templates[] = {
     "copy K L db O replace",
     "move K O",
     "rename K spare;rename spare K",
+    "hincrby K n N;hincrby L n -N",
     "eval 'redis.call(\"restore\", \"L\", N * T, redis.call(\"dump\", \"K\"), \"replace\")' 0",
 };
 
@@ -576,36 +590,56 @@ static void begin_slow_query(int side)
     EXPECT(request != NULL);
     buffer_fini(&text);
     slow->run = search_run_create(catalog, entry, request, NULL);
-    slow->always = slow->ever = model_filter(node_at(side), slow->db, slow->index, &slow->query);
+    slow->attempt = 0;
+    catalog->on_moment = note_moment;
+    catalog->moment_context = slow;
 }
 
-/* Every row matches now, no key is missing that has matched all along, and the total counts no key
- * that never has. */
+static bool are_equal(const struct model_document *a, const struct model_document *b)
+{
+    return strcmp(a->t, b->t) == 0 && strcmp(a->w, b->w) == 0 &&
+           (a->n == b->n || (a->n != a->n && b->n != b->n)) &&
+           (a->v == b->v || (a->v != a->v && b->v != b->v));
+}
+
+static void check_content(int side, struct bytes name, int key)
+{
+    struct slow_query *slow = &trial.slow[side];
+    const struct search_scope *scope = search_run_scope(slow->run);
+    const struct entry *entry = search_scope_find(scope, name, NULL);
+    EXPECT(entry != NULL);
+    struct model_document shown = model_read_entry(slow->index, entry, scope->wall_ms);
+    EXPECT(are_equal(&shown, &slow->documents[key]));
+    struct model_document now = model_read(node_at(side), slow->db, slow->index, key);
+    seen.old_values += !are_equal(&shown, &now);
+}
+
 static void check_slow_query(int side)
 {
     struct slow_query *slow = &trial.slow[side];
     const struct search_scan *scan = search_run_scan(slow->run);
     uint64_t rows = 0, bit_before = 0;
     double score_before = 0;
+    EXPECT(slow->attempt == search_run_attempt(slow->run));
     for (size_t i = 0; i < search_scan_row_count(scan); i++) {
         struct bytes name = search_scan_row_at(scan, i).key;
         double score = search_scan_row_at(scan, i).score;
-        uint64_t bit = UINT64_C(1) << (10 * (name.data[0] - 'a') + name.data[1] - '0');
+        int key = 10 * (name.data[0] - 'a') + name.data[1] - '0';
+        uint64_t bit = UINT64_C(1) << key;
         EXPECT(i == 0 || score < score_before || (score == score_before && bit > bit_before));
         EXPECT(!(rows & bit));
+        check_content(side, name, key);
         score_before = score;
         bit_before = bit;
         rows |= bit;
     }
     if (getenv("EIR_TRACE") != NULL)
-        printf("slow on %d in database %u: rows %llx, always %llx, ever %llx\n", side, slow->db,
-               (long long)rows, (long long)slow->always, (long long)slow->ever);
-    EXPECT((rows & ~model_filter(node_at(side), slow->db, slow->index, &slow->query)) == 0);
-    EXPECT((slow->always & ~rows) == 0);
-    EXPECT(search_scan_total(scan) >= (uint64_t)__builtin_popcountll(rows));
-    EXPECT(search_scan_total(scan) <= (uint64_t)__builtin_popcountll(slow->ever));
+        printf("slow on %d in database %u: rows %llx, matches %llx\n", side, slow->db,
+               (long long)rows, (long long)slow->matches);
+    EXPECT(rows == slow->matches);
+    EXPECT(search_scan_total(scan) == search_scan_row_count(scan));
     seen.slow_rows += search_scan_row_count(scan);
-    seen.slow_changes += slow->always != slow->ever;
+    seen.slow_changes += rows != model_filter(node_at(side), slow->db, slow->index, &slow->query);
 }
 
 static void step_slow_query(int side)
@@ -613,7 +647,7 @@ static void step_slow_query(int side)
     struct slow_query *slow = &trial.slow[side];
     if (slow->run == NULL) begin_slow_query(side);
     if (slow->run == NULL) return;
-    int64_t work = draw(4) == 0 ? 200 : 1 + draw(20);
+    int64_t work = draw(4) == 0 ? 200 : draw(2) == 0 ? 1 : 1 + draw(20);
     struct search_error error;
     enum run_state state = search_run_step(slow->run, node_at(side)->clock.wall_ms, &work, &error);
     seen.backfills += state == RUN_WAITS;
@@ -680,6 +714,7 @@ TEST(queries_agree_with_a_filter_over_all_keys)
     ck_assert_uint_gt(seen.rows[REPLICA], 100 * count);
     ck_assert_uint_gt(seen.slow_rows, 100 * count);
     ck_assert_uint_gt(seen.slow_changes, count);
+    ck_assert_uint_gt(seen.old_values, count);
     ck_assert_uint_gt(seen.backfills, 0);
     ck_assert_uint_gt(seen.evicted, 0);
     ck_assert_uint_gt(seen.full_syncs, 0);

@@ -6,6 +6,7 @@
 #include "keyspace/hidden.h"
 #include "lib/c/shell.h"
 #include "node/core/data.h"
+#include "node/core/switches.h"
 #include "node/search/search.h"
 #include "search/run.h"
 
@@ -159,24 +160,56 @@ TEST(a_promoted_replica_is_ready_before_it_has_indexed)
     ck_assert_ptr_null(node_why_not_ready(shell.node));
 }
 
-TEST(writers_wait_for_too_many_stale_keys_but_not_for_ever)
+/* So many keys of `fill` are more than the backlog may hold. */
+#define TOO_MANY 2000
+
+TEST(only_the_writers_of_an_index_that_is_behind_wait)
+{
+    start("");
+    ask("FT.CREATE i PREFIX 1 k SCHEMA t TAG n NUMERIC w TEXT\r\n"
+        "FT.CREATE j PREFIX 1 j SCHEMA t TAG\r\n");
+    finish_work();
+    search_fix_work(shell.node, 0);
+    fill(TOO_MANY);
+    ck_assert_str_eq(ask("HSET k1 t y\r\n"), "");
+    ck_assert_ptr_nonnull(strstr(shell_ask(&shell, 1, "CLIENT LIST\r\n"), "indexing"));
+    ck_assert_str_eq(
+        shell_ask(&shell, 1,
+                  "HGET k7 n\r\nSET k0 1\r\nHSET j1 t x\r\nHSET other t x\r\nDEL k9\r\n"
+                  "SELECT 1\r\nHSET k1 t x\r\nSELECT 0\r\n"),
+        "$1\r\n7\r\n+OK\r\n:1\r\n:1\r\n:1\r\n+OK\r\n:1\r\n+OK\r\n");
+    ck_assert_str_eq(shell_ask(&shell, 1, "MULTI\r\nSET s 1\r\nHSET k2 t y\r\nEXEC\r\n"),
+                     "+OK\r\n+QUEUED\r\n+QUEUED\r\n");
+    finish_work();
+    shell_pass(&shell, 3);
+    ck_assert_str_eq(shell_heard(&shell, 0), ":0\r\n");
+    ck_assert_str_eq(shell_heard(&shell, 1), "*2\r\n+OK\r\n:0\r\n");
+    ck_assert(!wait_is_set(shell.node->engine, WAIT_INDEXING));
+}
+
+TEST(a_script_without_keys_waits_for_the_index_that_its_client_has_last_written)
 {
     start("");
     ask(CREATE);
     search_fix_work(shell.node, 0);
-    fill(SEARCH_STALE_MAX + 1);
-    for (int round = 0; round < 2; round++) {
-        ck_assert_str_eq(ask("SET s 1\r\n"), "");
-        ck_assert_str_eq(shell_ask(&shell, 1, "HGET k7 n\r\n"), "$1\r\n7\r\n");
-        ck_assert_ptr_nonnull(strstr(shell_ask(&shell, 1, "CLIENT LIST\r\n"), "indexing"));
-        shell_pass(&shell, SEARCH_WAIT_MAX_MS - 10);
-        ck_assert_str_eq(shell_heard(&shell, 0), "+OK\r\n");
-    }
-    ck_assert_str_eq(ask("SET s 1\r\n"), "");
-    search_fix_work(shell.node, SEARCH_ANY_WORK);
+    fill(TOO_MANY);
+    ck_assert_str_eq(shell_ask(&shell, 1, "EVAL 'return 1' 0\r\n"), ":1\r\n");
+    ck_assert_str_eq(ask("EVAL 'return 1' 0\r\n"), "");
+    finish_work();
     shell_pass(&shell, 3);
-    ck_assert_str_eq(shell_heard(&shell, 0), "+OK\r\n");
-    ck_assert(!wait_is_set(shell.node->engine, WAIT_INDEXING));
+    ck_assert_str_eq(shell_heard(&shell, 0), ":1\r\n");
+}
+
+TEST(dropping_an_index_releases_its_writers)
+{
+    start("");
+    ask(CREATE);
+    search_fix_work(shell.node, 0);
+    fill(TOO_MANY);
+    ck_assert_str_eq(ask("HSET k1 t y\r\n"), "");
+    shell_ask(&shell, 1, "FT.DROPINDEX i\r\n");
+    shell_pass(&shell, 3);
+    ck_assert_str_eq(shell_heard(&shell, 0), ":0\r\n");
 }
 
 TEST(a_shutdown_does_not_wait_for_indexing)
@@ -184,13 +217,13 @@ TEST(a_shutdown_does_not_wait_for_indexing)
     start("");
     search_fix_work(shell.node, 0);
     ask(CREATE);
-    fill(SEARCH_STALE_MAX + 1);
+    fill(TOO_MANY);
     ask("SHUTDOWN NOSAVE\r\n");
     shell_pass(&shell, 10);
     ck_assert(shell.has_exited);
 }
 
-TEST(writers_wait_for_dead_entries_and_their_memory_comes_back)
+TEST(deletions_hold_no_writer_and_their_memory_comes_back)
 {
     start("appendonly no");
     ask(CREATE);
@@ -201,9 +234,8 @@ TEST(writers_wait_for_dead_entries_and_their_memory_comes_back)
     ask("EVAL \"for i = 1, 20000 do redis.call('del', 'k' .. i) end\" 0\r\n");
     ck_assert_uint_eq(stats_of(0).index.document_count, 0);
     ck_assert_uint_gt(memory_waiting(MEMORY_INDEXES), full / 2);
-    ck_assert(wait_is_set(shell.node->engine, WAIT_INDEXING));
+    ck_assert_str_eq(ask("HSET k1 t x\r\n"), ":1\r\n");
     finish_work();
-    ck_assert(!wait_is_set(shell.node->engine, WAIT_INDEXING));
     ck_assert_uint_lt(stats_of(0).index.bytes, full / 20);
 }
 
@@ -313,6 +345,95 @@ TEST(hidden_slots_are_indexed_but_give_no_answer_and_dropped_slots_are_gone)
     ck_assert_str_eq(ask(line), ":1\r\n+OK\r\n");
     ck_assert_str_eq(ask(COUNT), "*1\r\n:1\r\n");
     ck_assert_str_eq(ask("HSET {a}1 t x\r\n" COUNT), ":1\r\n*1\r\n:2\r\n");
+}
+
+/* Returns the reply to a query, between whose smallest steps another client repeats `writes`. */
+static const char *ask_amid(const char *query, const char *writes)
+{
+    shell.node->debug->queries_crawl = true;
+    const char *reply = ask(query);
+    int write_count = 0;
+    for (; reply[0] == '\0'; reply = shell_heard(&shell, 0)) {
+        ck_assert_int_lt(++write_count, 100000);
+        shell_ask(&shell, 1, writes);
+    }
+    ck_assert_int_gt(write_count, 3);
+    return reply;
+}
+
+#define MOVE_ONE_UNIT                                                                              \
+    "EVAL \"local i = redis.call('incr', 'turn') redis.call('hincrby', 'k' .. 1 + i * 7 % 300, "   \
+    "'n', 1) redis.call('hincrby', 'k' .. 1 + i * 13 % 300, 'n', -1)\" 0\r\n"
+
+TEST_LOOP(a_sum_is_that_of_one_moment_whether_it_comes_from_the_index_or_the_keys, 0, 2)
+{
+    start("");
+    ask(_i == 0 ? CREATE : "FT.CREATE i SCHEMA t TAG\r\n");
+    fill(300);
+    finish_work();
+    const char *reply =
+        ask_amid("FT.AGGREGATE i * LOAD 1 @n GROUPBY 0 REDUCE SUM 1 @n AS sum\r\n", MOVE_ONE_UNIT);
+    ck_assert_ptr_nonnull(strstr(reply, "\r\n45150\r\n"));
+}
+
+TEST(a_query_begins_anew_if_it_needs_a_large_value_that_has_changed)
+{
+    start("");
+    ask(CREATE "EVAL \"for i = 1, 2000 do redis.call('hset', 'large', 'f' .. i, 0) end\" 0\r\n");
+    fill(300);
+    ask("HSET large t x n 0 first 0 second 0\r\n");
+    finish_work();
+    const char *reply =
+        ask_amid("FT.AGGREGATE i * LOAD 2 @first @second FILTER 'exists(@first)' APPLY "
+                 "'@first + @second' AS sum GROUPBY 1 @sum\r\n",
+                 "MULTI\r\nHINCRBY large first 1\r\nHINCRBY large second -1\r\nEXEC\r\n");
+    ck_assert_ptr_nonnull(strstr(reply, "sum\r\n$1\r\n0\r\n"));
+}
+
+TEST(an_index_without_keys_has_no_memory_beyond_its_definition)
+{
+    start("appendonly no");
+    ask(CREATE);
+    finish_work();
+    ck_assert_uint_eq(stats_of(0).index.bytes, 0);
+    ck_assert_str_eq(ask("HSET a t x\r\n" COUNT), ":1\r\n*1\r\n:1\r\n");
+    ck_assert_uint_gt(stats_of(0).index.bytes, 0);
+    ck_assert_str_eq(ask("DEL a\r\n" COUNT), ":1\r\n*1\r\n:0\r\n");
+    finish_work();
+    ck_assert_uint_eq(stats_of(0).index.bytes, 0);
+}
+
+/* Returns the work that it takes to index 3,000 keys of so many tenants, after a load. */
+static int64_t work_of_tenants(int count)
+{
+    start("appendonly no\nenable-debug-command yes");
+    char line[128];
+    for (int i = 0; i < count; i++) {
+        (void)snprintf(line, sizeof(line), "FT.CREATE i%d PREFIX 1 t%d: SCHEMA n NUMERIC\r\n", i,
+                       i);
+        ck_assert_str_eq(ask(line), "+OK\r\n");
+    }
+    (void)snprintf(
+        line, sizeof(line),
+        "EVAL \"for i = 1, 3000 do redis.call('hset', 't' .. i %% %d .. ':' .. i, 'n', i) "
+        "end\" 0\r\n",
+        count);
+    ask(line);
+    finish_work();
+    search_fix_work(shell.node, 0);
+    ck_assert_str_eq(ask("DEBUG RELOAD\r\n"), "+OK\r\n");
+    int64_t work = SEARCH_ANY_WORK;
+    catalog_work(catalog(), shell.node->clock.wall_ms, &work);
+    for (int i = 0; i < count; i++)
+        ck_assert_uint_eq(stats_of((size_t)i).index.document_count, 3000 / (unsigned)count);
+    return SEARCH_ANY_WORK - work;
+}
+
+TEST(one_walk_of_the_keys_fills_all_indexes)
+{
+    int64_t of_one = work_of_tenants(1);
+    stop();
+    ck_assert_int_lt(work_of_tenants(300), of_one * 3 / 2);
 }
 
 TEST(a_name_stays_text_in_the_metrics)

@@ -22,11 +22,11 @@ static struct shell shell;
 #define SHOWS(lines, text)                                                                         \
     ck_assert_ptr_nonnull(strstr(shell_ask(&shell, OPERATOR, lines "\r\n"), text))
 
-/* The clock of measurements advances by a microsecond whenever it is read. */
-static uint64_t ticks_ns;
+/* The clock of measurements advances by `tick_ns` whenever it is read. */
+static uint64_t ticks_ns, tick_ns;
 static uint64_t count_ticks(void)
 {
-    return ticks_ns += 1000;
+    return ticks_ns += tick_ns;
 }
 
 /* Takes one turn. */
@@ -44,6 +44,7 @@ static void settle(void)
 /* The index is still to be built, and gets no time for that. */
 static void set_up(void)
 {
+    tick_ns = 1000;
     disk = memory_disk_create();
     struct node_options options = shell_options("save \"\"\nenable-debug-command yes");
     options.ticks = count_ticks;
@@ -136,8 +137,28 @@ TEST(a_transaction_or_script_fails_during_a_backfill_and_later_runs_to_its_end)
     SAY(ASKER, "EVAL \"return redis.call('FT.SEARCH', 'i', '*')\" 0");
     HEARS_OF(ASKER, "-ERR the index is still being built");
     build_index();
-    SAY(ASKER, "MULTI\r\n" LONG " TIMEOUT 1\r\nEXEC");
+    SAY(ASKER, "MULTI\r\n" LONG "\r\nEXEC");
     HEARS(ASKER, "+OK\r\n+QUEUED\r\n*1\r\n" ANSWER);
+}
+
+TEST(a_query_in_a_transaction_or_script_fails_at_its_timeout_and_the_rest_runs)
+{
+    build_index();
+    tick_ns = 1000000;
+    SAY(ASKER, "MULTI\r\nINCR n\r\n" LONG " TIMEOUT 1\r\nINCR n\r\nEXEC");
+    HEARS_OF(ASKER, "*3\r\n:1\r\n" TIMED_OUT ":2\r\n");
+    SAY(ASKER, "EVAL \"return redis.pcall('FT.SEARCH', 'i', '*oo*', 'TIMEOUT', 1)\" 0");
+    HEARS(ASKER, TIMED_OUT);
+}
+
+TEST(the_queries_of_a_transaction_share_the_time_that_a_script_may_take)
+{
+    build_index();
+    ASK(OPERATOR, "CONFIG SET busy-reply-threshold 2", "+OK\r\n");
+    tick_ns = 1000000;
+    SAY(ASKER, "MULTI\r\n" LONG " TIMEOUT 0\r\nINCR n\r\nEXEC");
+    HEARS_OF(ASKER, "busy-reply-threshold");
+    ASK(OTHER, "GET n", "$1\r\n1\r\n");
 }
 
 TEST(a_query_fails_when_its_index_goes)

@@ -1,0 +1,191 @@
+/* The indexes of a keyspace: their lifetimes and their figures. */
+#include "base/ensure.h"
+#include "base/memory.h"
+#include "search/catalog_internal.h"
+
+static const char error_dropped[] = "ERR The index was dropped during the query";
+static const char error_altered[] = "ERR The index was altered during the query";
+
+/* ---- Lifetimes ---- */
+
+static void empty_index(struct catalog_entry *entry, const char *error)
+{
+    runs_abandon(entry, error);
+    backfill_leave(entry);
+    catalog_discard_derived(entry);
+}
+
+void catalog_refill(struct catalog_entry *entry, const char *error)
+{
+    empty_index(entry, error);
+    entry->generation = ++entry->catalog->generation;
+    backfill_begin(entry);
+}
+
+size_t catalog_count(const struct search_catalog *catalog)
+{
+    return catalog->count;
+}
+
+struct catalog_entry *catalog_at(const struct search_catalog *catalog, size_t index)
+{
+    ensure(index < catalog->count);
+    return catalog->entries[index];
+}
+
+const struct search_definition *catalog_definition(const struct catalog_entry *entry)
+{
+    return entry->definition;
+}
+
+uint32_t catalog_db(const struct catalog_entry *entry)
+{
+    return entry->db;
+}
+
+uint64_t catalog_id(const struct catalog_entry *entry)
+{
+    return entry->id;
+}
+
+uint64_t catalog_generation(const struct search_catalog *catalog)
+{
+    return catalog->generation;
+}
+
+static void add_prefixes(struct catalog_entry *entry)
+{
+    prefixes_add(&catalog_database_of(entry->catalog, entry->db)->prefixes,
+                 entry->definition->prefixes, entry->definition->prefix_count, entry);
+}
+
+static void remove_prefixes(struct catalog_entry *entry)
+{
+    prefixes_remove(&catalog_database_of(entry->catalog, entry->db)->prefixes,
+                    entry->definition->prefixes, entry->definition->prefix_count, entry);
+}
+
+struct catalog_entry *catalog_add(struct search_catalog *catalog, uint32_t db,
+                                  struct search_definition *definition)
+{
+    ensure(db < keyspace_database_count(catalog->keyspace));
+    struct catalog_entry *entry = memory_alloc(sizeof(*entry));
+    *entry = (struct catalog_entry){ .catalog = catalog,
+                                     .id = ++catalog->last_id,
+                                     .generation = ++catalog->generation,
+                                     .db = db,
+                                     .definition = definition };
+    list_init(&entry->runs);
+    list_init(&entry->waiting_runs);
+    list_link_init(&entry->busy_link);
+    list_link_init(&entry->behind_link);
+    heap_node_init(&entry->timer);
+    names_add(entry);
+    add_prefixes(entry);
+
+    if (catalog->count == 0) keyspace_observe(catalog->keyspace, &catalog->observer);
+    catalog->entries =
+        memory_realloc(catalog->entries, (catalog->count + 1) * sizeof(struct catalog_entry *));
+    catalog->entries[catalog->count++] = entry;
+    if (!definition->skips_initial_scan) backfill_begin(entry);
+    return entry;
+}
+
+void catalog_redefine(struct search_catalog *catalog, struct catalog_entry *entry,
+                      struct search_definition *definition)
+{
+    ensure(entry->catalog == catalog);
+    ensure(bytes_equal(entry->definition->name, definition->name));
+    empty_index(entry, error_altered);
+    remove_prefixes(entry);
+    search_definition_destroy(entry->definition);
+    entry->definition = definition;
+    entry->name.text = definition->name;
+    add_prefixes(entry);
+    catalog_refill(entry, error_altered);
+}
+
+void catalog_rescan(struct search_catalog *catalog, struct catalog_entry *entry)
+{
+    ensure(entry->catalog == catalog);
+    if (entry->definition->skips_initial_scan) catalog_refill(entry, error_altered);
+}
+
+void catalog_drop(struct search_catalog *catalog, struct catalog_entry *entry)
+{
+    ensure(entry->catalog == catalog);
+    size_t index = catalog->count - 1;
+    while (catalog->entries[index] != entry) index--;
+    catalog->count--;
+    memmove(&catalog->entries[index], &catalog->entries[index + 1],
+            (catalog->count - index) * sizeof(struct catalog_entry *));
+    if (catalog->count == 0) keyspace_observe(catalog->keyspace, NULL);
+
+    empty_index(entry, error_dropped);
+    remove_prefixes(entry);
+    names_remove(entry);
+    search_definition_destroy(entry->definition);
+    buffer_fini(&entry->last_failure);
+    buffer_fini(&entry->last_failed_key);
+    memory_free(entry);
+}
+
+/* ---- Figures ---- */
+
+void catalog_stats_read(const struct catalog_entry *entry, struct catalog_stats *stats)
+{
+    *stats = (struct catalog_stats){ .stale_count = entry->lag.stale_count,
+                                     .is_backfilling = entry->backfill != NULL,
+                                     .is_paused = backfill_is_paused(entry),
+                                     .backfill_share = backfill_share(entry),
+                                     .failure_count = entry->failure_count,
+                                     .last_failure = buffer_bytes(&entry->last_failure),
+                                     .last_failed_key = buffer_bytes(&entry->last_failed_key),
+                                     .last_failure_us = entry->last_failure_us,
+                                     .query_count = entry->query_count };
+    if (entry->derived == NULL) return;
+    search_index_stats_read(entry->derived->index, &stats->index);
+    stats->index.bytes += entry->derived->stale.bytes;
+}
+
+uint64_t catalog_count_in_slots(const struct catalog_entry *entry, const uint8_t *slots)
+{
+    return entry->derived == NULL ? 0 : search_index_count_in_slots(entry->derived->index, slots);
+}
+
+void catalog_totals_read(const struct search_catalog *catalog, struct catalog_stats *stats)
+{
+    *stats = (struct catalog_stats){ .stale_count = catalog->lag.stale_count,
+                                     .is_backfilling = catalog->lag.backfill_count > 0,
+                                     .index.graphs = catalog->discarded,
+                                     .backfill_share = 1,
+                                     .failure_count = catalog->failure_count,
+                                     .query_count = catalog->query_count };
+    for (size_t i = 0; i < catalog->count; i++) {
+        struct catalog_stats own;
+        catalog_stats_read(catalog->entries[i], &own);
+        stats->backfill_share = MIN(stats->backfill_share, own.backfill_share);
+        stats->index.document_count += own.index.document_count;
+        stats->index.term_count += own.index.term_count;
+        stats->index.record_count += own.index.record_count;
+        stats->index.bytes += own.index.bytes;
+        stats->index.dead_bytes += own.index.dead_bytes;
+        stats->index.vector_bytes += own.index.vector_bytes;
+        stats->index.graphs.unlinked_count += own.index.graphs.unlinked_count;
+        stats->index.graphs.node_count += own.index.graphs.node_count;
+        stats->index.graphs.change_count += own.index.graphs.change_count;
+        stats->index.graphs.search_count += own.index.graphs.search_count;
+        stats->index.graphs.cached_count += own.index.graphs.cached_count;
+        stats->index.graphs.bytes += own.index.graphs.bytes;
+    }
+}
+
+void catalog_totals_reset(struct search_catalog *catalog)
+{
+    catalog->failure_count = catalog->query_count = 0;
+    /* The stores keep their counters, so these two wrap around below 0. */
+    struct catalog_stats stats;
+    catalog_totals_read(catalog, &stats);
+    catalog->discarded.search_count -= stats.index.graphs.search_count;
+    catalog->discarded.cached_count -= stats.index.graphs.cached_count;
+}
