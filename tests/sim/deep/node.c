@@ -13,14 +13,12 @@
 #include "lib/c/jobs.h"
 #include "look.h"
 #include "node/core/state.h"
-#include "node/core/switches.h"
 #include "node/proxy/internal.h"
 #include "node/repl/follow.h"
 #include "node/search/search.h"
 #include "query_client.h"
 #include "rollbacks.h"
 #include "runs.h"
-#include "search/catalog_internal.h"
 #include "sharing.h"
 #include "sites.h"
 #include "situations.h"
@@ -423,8 +421,7 @@ void node_shell_create(struct deep *deep, unsigned who)
     }
     shell->node->follow->discard.plants_silence = deep->options.discards_silently;
     shell->node->proxy->plant = deep->options.proxy_plant;
-    shell->node->debug->parts_count_all_slots = deep->options.parts_count_all_slots;
-    shell->node->catalog->skips_stale_keys = deep->options.skips_stale_keys;
+    if (deep->options.has_queries) query_clients_attach(deep, shell->node);
     search_set_graph_minimum(shell->node, GRAPH_VECTORS_MIN);
     look_refresh(deep, who);
     trace_note(deep, "n%u starts at %s", who, shell->ip);

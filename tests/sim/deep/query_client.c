@@ -8,11 +8,12 @@
 #include "graphs.h"
 #include "look.h"
 #include "node/core/state.h"
+#include "node/core/switches.h"
 #include "node/proxy/internal.h"
 #include "node/search/search.h"
 #include "operator.h"
 #include "query_model.h"
-#include "search/catalog.h"
+#include "search/catalog_internal.h"
 #include "trace.h"
 #include <stdio.h>
 
@@ -26,6 +27,12 @@
 #define LEASE_AGAIN_MS 200
 /* The work of a turn that is too little to link a vector, or to sweep a graph. */
 #define SCANT_WORK 30
+/* Queries crawl for so long in each period. In the rest of it, those that are left come to an end.
+ */
+#define CRAWL_MS        150
+#define CRAWL_PERIOD_MS 250
+/* A key expires within about the time of a query that crawls. */
+#define TTL_MAX_MS 50
 
 /* A client that does both sends its query directly behind its write, so that the node meets the
  * query before it has indexed the key. The last client acts only in audits. */
@@ -42,6 +49,13 @@ static const struct habit {
 #define QUERY_CLIENTS ((unsigned)COUNT_OF(habits))
 #define AUDITOR       (QUERY_CLIENTS - 1)
 
+enum write_kind {
+    WRITES_KEY,  /* HSET or DEL, by the version */
+    WRITES_PAIR, /* both hashes of a group in a transaction; the second gets the next version */
+    RENAMES_KEY, /* the first hash of a group to the second */
+    EXPIRES_KEY,
+};
+
 struct query_client {
     unsigned number;
     uint64_t wire; /* 0: the client is idle */
@@ -50,8 +64,10 @@ struct query_client {
     time_ms since_ms;
     struct resp_reader *reader; /* owned; NULL until the request is sent */
     /* The replies that are still due, in this order. */
-    bool awaits_asking, awaits_write, awaits_result;
+    unsigned ignored_count; /* those to ASKING, MULTI and queued commands */
+    bool awaits_write, awaits_result;
     unsigned ask_target; /* the node to which an ASK has sent the write, or DEEP_NOBODY */
+    enum write_kind kind;
     unsigned hash;
     uint32_t version;
     bool has_write_run;
@@ -110,6 +126,12 @@ static struct open_write *open_writes_of(const struct deep *deep, size_t *count)
     return (void *)deep->query_clients->open_writes.data;
 }
 
+/* Whether the client's HSET or DEL is on its way. Other writes count only once they have run. */
+static bool awaits_version(const struct query_client *client)
+{
+    return client->awaits_write && client->kind == WRITES_KEY;
+}
+
 /* A node may run several writes of a key in one turn, and the model sees only the last. So a
  * query may show any write that is on its way. */
 static void allow_writes_in_flight(struct deep *deep)
@@ -120,7 +142,7 @@ static void allow_writes_in_flight(struct deep *deep)
     for (struct query_client *client = all; client < all + QUERY_CLIENTS; client++) {
         if (!client->awaits_result) continue;
         for (unsigned i = 0; i < QUERY_CLIENTS; i++)
-            if (all[i].awaits_write) model_allow(&client->window, all[i].hash, all[i].version);
+            if (awaits_version(&all[i])) model_allow(&client->window, all[i].hash, all[i].version);
         for (size_t i = 0; i < count; i++)
             model_allow(&client->window, open[i].hash, open[i].version);
     }
@@ -145,6 +167,26 @@ static bool knows_one_shard(const struct deep *deep, unsigned who)
     return owner >= 0 && cluster_peer_slot_count(cluster, (size_t)owner) == SLOT_COUNT;
 }
 
+/* The node does not say whose query it is, so the moment counts for all that are in flight. */
+static bool on_moment(void *context, time_ms)
+{
+    struct deep *deep = context;
+    if (deep->nodes[deep->running].membership == FOREIGNER) return true;
+    for (unsigned i = 0; i < QUERY_CLIENTS; i++) {
+        struct query_client *client = &deep->query_clients->all[i];
+        if (client->awaits_result) model_observe_moment(deep, &client->window, deep->running);
+    }
+    return true;
+}
+
+void query_clients_attach(struct deep *deep, struct node *node)
+{
+    node->debug->parts_count_all_slots = deep->options.parts_count_all_slots;
+    node->catalog->skips_stale_keys = deep->options.skips_stale_keys;
+    node->catalog->on_moment = on_moment;
+    node->catalog->moment_context = deep;
+}
+
 void query_clients_observe(struct deep *deep, unsigned who)
 {
     if (deep->query_clients == NULL) return;
@@ -154,6 +196,7 @@ void query_clients_observe(struct deep *deep, unsigned who)
     struct node *node = deep->nodes[who].node;
     bool works = catalog_lag(node->catalog)->backfill_count > 0 || deep->now_ms % 1000 < 250;
     search_fix_work(node, works ? -1 : deep->now_ms % 1000 < 500 ? SCANT_WORK : 0);
+    node->debug->queries_crawl = deep->now_ms % CRAWL_PERIOD_MS < CRAWL_MS;
     close_shown_writes(deep, who);
 
     for (unsigned i = 0; i < QUERY_CLIENTS; i++) {
@@ -175,21 +218,43 @@ void query_clients_observe(struct deep *deep, unsigned who)
 
 /* ---- requests ---- */
 
+static void print_write(struct deep *deep, struct query_client *client, struct buffer *text)
+{
+    struct hash_name name = model_name(deep, client->hash);
+    switch (client->kind) {
+    case WRITES_KEY: model_print_write(deep, client->hash, client->version, text); break;
+    case WRITES_PAIR:
+        buffer_append_text(text, "MULTI\r\n");
+        for (unsigned i = 0; i < HASHES_A_GROUP; i++) {
+            model_print_write(deep, client->hash + i, client->version + i, text);
+            buffer_append_text(text, "\r\n");
+        }
+        buffer_append_text(text, "EXEC");
+        client->ignored_count += 1 + HASHES_A_GROUP;
+        break;
+    case RENAMES_KEY:
+        buffer_printf(text, "RENAME %s %s", name.text, model_name(deep, client->hash + 1).text);
+        break;
+    case EXPIRES_KEY:
+        buffer_printf(text, "PEXPIRE %s %d", name.text,
+                      (int)prng_between(&deep->prng, 1, TTL_MAX_MS));
+        break;
+    }
+    buffer_append_text(text, "\r\n");
+}
+
 static void send_request(struct deep *deep, struct query_client *client, struct wire *wire)
 {
     const struct habit *habit = &habits[client->number];
     struct buffer text = { 0 };
-    client->awaits_asking = client->ask_target != DEEP_NOBODY;
+    client->ignored_count = client->ask_target != DEEP_NOBODY;
     client->awaits_write = habit->writes;
     client->awaits_result = habit->queries;
     client->has_write_run = false;
     client->may_be_redirected = knows_one_shard(deep, client->target);
     client->ask_target = DEEP_NOBODY;
-    if (client->awaits_asking) buffer_append_text(&text, "ASKING\r\n");
-    if (habit->writes) {
-        model_print_write(deep, client->hash, client->version, &text);
-        buffer_append_text(&text, "\r\n");
-    }
+    if (client->ignored_count > 0) buffer_append_text(&text, "ASKING\r\n");
+    if (habit->writes) print_write(deep, client, &text);
     if (habit->queries) {
         model_print_query(&client->query, &text);
         buffer_append_text(&text, "\r\n");
@@ -221,11 +286,11 @@ static void disconnect(struct deep *deep, struct query_client *client)
     if (wire != NULL && wire->ends[0].is_open) wire_close(deep, wire, 0, CLOSE_BY_PEER);
     if (client->reader != NULL) resp_reader_destroy(client->reader);
     struct open_write write = { client->hash, client->version };
-    if (client->awaits_write)
+    if (awaits_version(client))
         buffer_append(&deep->query_clients->open_writes, bytes_of(&write, sizeof(write)));
     client->reader = NULL;
     client->wire = 0;
-    client->awaits_asking = client->awaits_write = client->awaits_result = false;
+    client->awaits_write = client->awaits_result = false;
 }
 
 static struct model_query draw_query(struct deep *deep)
@@ -238,6 +303,28 @@ static struct model_query draw_query(struct deep *deep)
     query.limit = prng_chance(prng, 1, 2) ? HASH_COUNT : (unsigned)prng_below(prng, 8);
     if (model_is_knn(&query)) query.limit = MAX(query.limit, 1);
     return query;
+}
+
+/* A client that also queries knows by the version that its write has run. So it writes one key, and
+ * RENAME goes only one way: a version that came back would look like a write that has just run. */
+static void draw_write(struct deep *deep, struct query_client *client, unsigned group)
+{
+    struct prng *prng = &deep->prng;
+    uint32_t *last = &deep->query_clients->last_version;
+    uint64_t roll = prng_below(prng, 10);
+    client->kind = habits[client->number].queries || roll < 5 ? WRITES_KEY
+                   : roll < 8                                 ? WRITES_PAIR
+                   : roll < 9                                 ? RENAMES_KEY
+                                                              : EXPIRES_KEY;
+    client->hash = group * HASHES_A_GROUP;
+    if (client->kind == WRITES_KEY || client->kind == EXPIRES_KEY)
+        client->hash += (unsigned)prng_below(prng, HASHES_A_GROUP);
+    client->version = VERSION_ABSENT;
+    if (client->kind == WRITES_KEY && !prng_chance(prng, 1, 8)) client->version = ++*last;
+    if (client->kind == WRITES_PAIR) {
+        client->version = *last + 1;
+        *last += HASHES_A_GROUP;
+    }
 }
 
 static bool has_joined(struct deep *deep, unsigned who)
@@ -262,9 +349,7 @@ static void begin_request(struct deep *deep, struct query_client *client)
     bool is_proxied = deep->options.has_proxy && prng_chance(prng, 1, 2);
     if (habits[client->number].writes) {
         unsigned group = clients_draw_group(deep);
-        client->hash = group * HASHES_A_GROUP + (unsigned)prng_below(prng, HASHES_A_GROUP);
-        client->version =
-            prng_chance(prng, 1, 8) ? VERSION_ABSENT : ++deep->query_clients->last_version;
+        draw_write(deep, client, group);
         if (!is_proxied) who = look_owner(deep, deep->ledger->slots[group]);
     }
     client->query = draw_query(deep);
@@ -337,8 +422,8 @@ static void take_reply(struct deep *deep, struct query_client *client,
                        const struct resp_value *reply)
 {
     char ip[46];
-    if (client->awaits_asking) {
-        client->awaits_asking = false;
+    if (client->ignored_count > 0) {
+        client->ignored_count--;
     } else if (client->awaits_write) {
         client->awaits_write = false;
         if (reply->type == RESP_ERROR && sscanf(reply->text.data, "ASK %*u %45[^:]", ip) == 1)

@@ -1,5 +1,6 @@
-/* The clients of --queries. Some write and delete hashes, and some send queries to any member, at
- * its ordinary port or its proxy-port. The model (query_model.h) judges each result. */
+/* The clients of --queries. Some write, rename, expire and delete hashes, and some send queries to
+ * any member, at its ordinary port or its proxy-port. The model (query_model.h) judges each
+ * result. */
 #ifndef EIR_TESTS_DEEP_QUERY_CLIENT_H
 #define EIR_TESTS_DEEP_QUERY_CLIENT_H
 
@@ -9,6 +10,8 @@
 #define FIRST_QUERY_CLIENT (FIRST_LISTENER + 100)
 
 void query_clients_create(struct deep *deep);
+/* Sets the hooks and the planted bugs of search in a node that has just started. */
+void query_clients_attach(struct deep *deep, struct node *node);
 /* The next three functions may be called even if no clients were created. */
 void query_clients_destroy(struct deep *deep);
 bool query_clients_are_idle(const struct deep *deep);

@@ -2,8 +2,12 @@
  *
  * Keys change while a query runs, and its shards read them at different moments. So the model
  * collects every version that a key has had at a node which might serve it, from the request to the
- * reply. A reply is right if it fits some choice among those. Whether a failover may lose a write
+ * reply. A reply is fresh if it fits some choice among those. Whether a failover may lose a write
  * is the ledger's question (ledger.h), and does not matter here.
+ *
+ * A shard must also show all its keys as they were at one moment. So the model records a node's
+ * keys whenever a query begins there, and looks for one such moment for each shard with which the
+ * reply is exact. A slot that moves key by key has two shards, and need only be fresh.
  *
  * A graph may leave out a near key for a farther one. That alone is counted instead of reported. */
 #ifndef EIR_TESTS_DEEP_QUERY_MODEL_H
@@ -28,7 +32,7 @@ struct hash_name {
     char text[24];
 };
 struct hash_name model_name(const struct deep *deep, unsigned hash);
-/* Returns VERSION_ABSENT if node `who` lacks the key. */
+/* Returns VERSION_ABSENT if node `who` lacks the key, or if it has expired by that node's clock. */
 uint32_t model_version_at(struct deep *deep, unsigned who, unsigned hash);
 /* Appends the inline command, without its line end, that gives the key this version. */
 void model_print_write(const struct deep *deep, unsigned hash, uint32_t version,
@@ -44,7 +48,8 @@ enum query_filter {
     FILTER_WORD,
     FILTER_COUNT
 };
-/* The last two are aggregations, which count the documents of each group. */
+/* The last two are aggregations, which count the documents of each group. GROUPED_BY_TAG also sums
+ * a field that the index lacks, so that the shards must read it from the keys. */
 enum query_order {
     BY_KEY,
     BY_NEWEST,
@@ -68,6 +73,16 @@ static inline bool model_is_knn(const struct model_query *query)
 /* Appends the inline FT.SEARCH or FT.AGGREGATE, without its line end. */
 void model_print_query(const struct model_query *query, struct buffer *text);
 
+/* A bit for each group of keys. */
+typedef uint32_t group_set;
+static_assert(GROUP_COUNT == 32);
+
+/* The keys of one node when a query began there. */
+struct model_moment {
+    group_set owned;
+    uint32_t versions[HASH_COUNT];
+};
+
 /* What the keys have been since a query was sent. */
 struct model_window {
     struct buffer versions[HASH_COUNT]; /* uint32_t */
@@ -75,16 +90,24 @@ struct model_window {
      * versions of its predecessors do not count. */
     struct author writers[GROUP_COUNT];
     bool was_split[GROUP_COUNT]; /* the slot was moving key by key */
+    struct buffer moments;       /* struct model_moment */
+    /* The groups that no node has owned without this one, nor this one without them. One shard has
+     * answered for all of those, whichever slots have moved and whoever has taken over. */
+    group_set together[GROUP_COUNT];
+    /* Borrowed from `moments` during model_check. It stands in for the group's `versions`. */
+    const struct model_moment *chosen[GROUP_COUNT];
 };
 void model_open(struct deep *deep, struct model_window *window);
 void model_close(struct model_window *window);
 /* Adds the present versions of the keys that node `who` has a part in. */
 void model_observe(struct deep *deep, struct model_window *window, unsigned who);
+/* Call this when any query takes its moment at node `who`. */
+void model_observe_moment(struct deep *deep, struct model_window *window, unsigned who);
 void model_allow(struct model_window *window, unsigned hash, uint32_t version);
 void model_forget(struct model_window *window, unsigned hash);
 /* Reports a violation unless the reply, which is no error, fits the window. */
-void model_check(struct deep *deep, const struct model_window *window,
-                 const struct model_query *query, const struct resp_value *reply);
+void model_check(struct deep *deep, struct model_window *window, const struct model_query *query,
+                 const struct resp_value *reply);
 /* Reports a violation if the graphs have missed too many near keys in the history so far. */
 void model_check_recall(struct deep *deep);
 
