@@ -72,8 +72,8 @@ struct deep_options {
     bool discards_silently;
     /* A deliberate bug: a backup counts as consistent although its pause of writes has expired. */
     bool counts_expired_hold;
-    /* Planted bugs of search: see struct debug_switches and struct search_catalog. */
-    bool parts_count_all_slots, skips_stale_keys;
+    /* Planted bugs of search: see debug_switches, search_catalog and keyspace_observer. */
+    bool parts_count_all_slots, skips_stale_keys, misses_edits;
     enum loss_policy accept_loss;
     enum cluster_plant cluster_plant;
     enum proxy_plant proxy_plant;

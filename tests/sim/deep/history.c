@@ -156,6 +156,7 @@ static struct deep_options draw_options(struct prng *prng, const struct history_
         .counts_expired_hold = plan->counts_expired_hold,
         .parts_count_all_slots = plan->parts_count_all_slots,
         .skips_stale_keys = plan->skips_stale_keys,
+        .misses_edits = plan->misses_edits,
         .cluster_plant = plan->cluster_plant,
         .has_consensus = shape != NULL,
         .trace = plan->trace,

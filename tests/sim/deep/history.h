@@ -49,7 +49,7 @@ struct history_plan {
     bool discards_silently;
     bool keeps_id;
     bool counts_expired_hold;
-    bool parts_count_all_slots, skips_stale_keys;
+    bool parts_count_all_slots, skips_stale_keys, misses_edits;
     enum cluster_plant cluster_plant;
     enum proxy_plant proxy_plant;
     enum deep_trace trace;

@@ -108,6 +108,8 @@ static const struct plant {
     { "slot-left-out", NULL, "short result", .proxy_plant = PROXY_PLANT_PART_WITH_OTHER_SLOTS },
     { "stale-key", NULL, "short result",
       .switch_offset = offsetof(struct history_plan, skips_stale_keys) },
+    { "edit-keeps-no-old-value", NULL, "mixed moments",
+      .switch_offset = offsetof(struct history_plan, misses_edits) },
     { "replaced-primary-answers", NULL, "stale row",
       .proxy_plant = PROXY_PLANT_PART_WITHOUT_LEASE },
     { "yield-times-out", NULL, "two writers", .cluster_plant = PLANT_YIELD_TIMES_OUT },

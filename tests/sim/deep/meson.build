@@ -192,7 +192,8 @@ foreach plant : [['retry-by-error-text', 'maintenance', '1'], ['retry-in-doubt',
 endforeach
 # The same for queries across shards.
 foreach plant, kind : {'slot-counted-twice': 'move-slots', 'slot-left-out': 'first-slot',
-    'stale-key': 'kill', 'replaced-primary-answers': 'cut-bus'}
+    'stale-key': 'kill', 'edit-keeps-no-old-value': 'failover',
+    'replaced-primary-answers': 'cut-bus'}
   deep_runs += {'finds ' + plant: ['--queries', '--plant', plant, '--only', kind, '--histories', '30']}
 endforeach
 # Each of these is found by the script of doubt.c that has its number.

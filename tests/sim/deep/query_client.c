@@ -183,6 +183,7 @@ void query_clients_attach(struct deep *deep, struct node *node)
 {
     node->debug->parts_count_all_slots = deep->options.parts_count_all_slots;
     node->catalog->skips_stale_keys = deep->options.skips_stale_keys;
+    node->catalog->observer.misses_edits = deep->options.misses_edits;
     node->catalog->on_moment = on_moment;
     node->catalog->moment_context = deep;
 }
