@@ -27,8 +27,9 @@ static inline struct score_formula score_formula_of(const struct search_request 
 {
     struct doc_totals own = doc_table_totals(docs);
     struct doc_totals all = request->statistics != NULL ? request->statistics->index : own;
-    /* Documents may have come since the shards were counted. */
-    return (struct score_formula){ request->scorer, (double)MAX(all.live_count, own.live_count),
+    /* Documents may have come since the shards were counted. They must not count, or shards would
+     * score equal documents differently. */
+    return (struct score_formula){ request->scorer, (double)MAX(all.live_count, 1),
                                    (double)all.length_sum / (double)MAX(all.measured_count, 1),
                                    (double)own.live_count, request->scores_as_0_6 };
 }
