@@ -38,7 +38,7 @@ void keyspace_free_copy(struct keyspace *keyspace, struct entry *copy);
 
 /* Like keyspace_scan, but it visits all keys that an observer is told of: also those that have
  * expired, and those of hidden slots. */
-uint64_t keyspace_scan_all(const struct keyspace *keyspace, uint32_t db, uint64_t cursor,
-                           size_t count, keyspace_visit visit, void *context);
+uint64_t keyspace_scan_all(const struct keyspace *keyspace, uint32_t db, int32_t slot,
+                           uint64_t cursor, size_t count, keyspace_visit visit, void *context);
 
 #endif

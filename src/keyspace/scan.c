@@ -71,15 +71,15 @@ uint64_t keyspace_scan(const struct keyspace *keyspace, const struct access *acc
     return scan_database(&scan, db, slot, cursor, count);
 }
 
-uint64_t keyspace_scan_all(const struct keyspace *keyspace, uint32_t db, uint64_t cursor,
-                           size_t count, keyspace_visit visit, void *context)
+uint64_t keyspace_scan_all(const struct keyspace *keyspace, uint32_t db, int32_t slot,
+                           uint64_t cursor, size_t count, keyspace_visit visit, void *context)
 {
     struct scan scan = { .keyspace = keyspace,
                          .access = &(struct access){ .ignores_expiry = true },
                          .visit = visit,
                          .context = context,
                          .sees_hidden = true };
-    return scan_database(&scan, db, -1, cursor, count);
+    return scan_database(&scan, db, slot, cursor, count);
 }
 
 /* Whoever moves a slot deletes the keys that it was given and asks again. From a fixed start each

@@ -1,5 +1,5 @@
 /* Reading the keys that exist into new indexes. One walk of a database serves all its indexes that
- * have come before the walk began. */
+ * have come before the walk began. An index whose keys lie in one slot needs only that. */
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "search/catalog_internal.h"
@@ -7,6 +7,8 @@
 /* So many walks take turns, and a small index need not wait for a large one. Further indexes wait,
  * and then share their walk. */
 #define RUNNING_MAX 4
+/* While so many walks wait, a further index shares one of the whole database. */
+#define WAITING_SLOTS_MAX 64
 /* A database of so many keys is made stale at once, so that no query waits for its backfill. */
 #define SMALL_DATABASE_KEYS 256
 /* After so much work, which is about 0.1 ms, a step only makes its further keys stale. */
@@ -23,14 +25,24 @@ static void mark_if_covered(void *context, const struct entry *stored)
     upkeep_mark(entry, &key, stored, false);
 }
 
-static struct backfill *find_waiting(struct search_catalog *catalog, uint32_t db)
+/* Returns the one slot that an index's keys lie in, or -1 if the whole database must be walked. */
+static int32_t slot_to_walk(const struct catalog_entry *entry)
 {
+    const struct keyspace *keyspace = entry->catalog->keyspace;
+    if (!keyspace_is_clustered(keyspace) || keyspace_is_pinned(keyspace, entry->db)) return -1;
+    return search_definition_slot(entry->definition);
+}
+
+static struct backfill *find_waiting(struct search_catalog *catalog, uint32_t db, int32_t slot)
+{
+    size_t count = 0;
     LIST_EACH(&catalog->waiting_backfills, struct backfill, backfill, link)
     {
-        if (backfill->db == db) return backfill;
+        if (backfill->db == db && (backfill->slot == slot || backfill->slot < 0)) return backfill;
+        count++;
     }
     struct backfill *backfill = memory_alloc(sizeof(*backfill));
-    *backfill = (struct backfill){ .db = db };
+    *backfill = (struct backfill){ .db = db, .slot = count < WAITING_SLOTS_MAX ? slot : -1 };
     list_init(&backfill->entries);
     list_append(&catalog->waiting_backfills, &backfill->link);
     return backfill;
@@ -43,12 +55,14 @@ void backfill_begin(struct catalog_entry *entry)
     if (keyspace_count(catalog->keyspace, entry->db) <= SMALL_DATABASE_KEYS) {
         uint64_t cursor = 0;
         do {
-            cursor = keyspace_scan_all(catalog->keyspace, entry->db, cursor, SMALL_DATABASE_KEYS,
-                                       mark_if_covered, entry);
+            cursor = keyspace_scan_all(catalog->keyspace, entry->db, -1, cursor,
+                                       SMALL_DATABASE_KEYS, mark_if_covered, entry);
         } while (cursor != 0);
         return;
     }
-    entry->backfill = find_waiting(catalog, entry->db);
+    int32_t slot = slot_to_walk(entry);
+    if (slot >= 0 && keyspace_slot_count(catalog->keyspace, entry->db, (uint32_t)slot) == 0) return;
+    entry->backfill = find_waiting(catalog, entry->db, slot);
     list_append(&entry->backfill->entries, &entry->backfill_link);
     catalog->lag.backfill_count++;
 }
@@ -92,11 +106,27 @@ bool backfill_is_paused(const struct catalog_entry *entry)
 }
 
 /* Keys come and go during a backfill, so its share is an estimate, and only its end gives 1. */
+static double share_of(const struct search_catalog *catalog, const struct backfill *backfill)
+{
+    size_t key_count = backfill->slot < 0 ? keyspace_count(catalog->keyspace, backfill->db)
+                                          : keyspace_slot_count(catalog->keyspace, backfill->db,
+                                                                (uint32_t)backfill->slot);
+    return MIN((double)backfill->visited_count / (double)MAX(key_count, (size_t)1), 0.99);
+}
+
 double backfill_share(const struct catalog_entry *entry)
 {
-    if (entry->backfill == NULL) return 1;
-    size_t key_count = MAX(keyspace_count(entry->catalog->keyspace, entry->db), (size_t)1);
-    return MIN((double)entry->backfill->visited_count / (double)key_count, 0.99);
+    return entry->backfill == NULL ? 1 : share_of(entry->catalog, entry->backfill);
+}
+
+double backfills_share(const struct search_catalog *catalog)
+{
+    double share = list_is_empty(&catalog->waiting_backfills) ? 1 : 0;
+    LIST_EACH(&catalog->running_backfills, const struct backfill, backfill, link)
+    {
+        share = MIN(share, share_of(catalog, backfill));
+    }
+    return share;
 }
 
 bool backfills_have_work(const struct search_catalog *catalog)
@@ -175,8 +205,8 @@ void backfills_step(struct search_catalog *catalog, time_ms wall_ms, int64_t *wo
     if (backfill->owing_count > 0) return;
 
     struct backfill_step step = { catalog, backfill, wall_ms, STEP_WORK_MAX };
-    backfill->cursor = keyspace_scan_all(catalog->keyspace, backfill->db, backfill->cursor,
-                                         STEP_KEYS, visit_key, &step);
+    backfill->cursor = keyspace_scan_all(catalog->keyspace, backfill->db, backfill->slot,
+                                         backfill->cursor, STEP_KEYS, visit_key, &step);
     *work -= STEP_WORK_MAX - step.work;
     if (step.unaccounted != NULL) upkeep_account(step.unaccounted);
     if (backfill->cursor == 0) finish(backfill);

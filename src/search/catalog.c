@@ -7,13 +7,17 @@
 
 /* An index yields to the next one after so much work, which is about 10 microseconds. */
 #define TURN_WORK 1000
+/* The parts of maxmemory that old values may take, and the backlog of an index. The index of a text
+ * may be fifty times as large as that text, and must not take the node far beyond maxmemory. */
+#define OLD_VALUES_PART 4
+#define BACKLOG_PART    4096
 
 struct search_catalog *catalog_create(struct keyspace *keyspace)
 {
     struct search_catalog *catalog = memory_alloc_zero(sizeof(*catalog));
     catalog->keyspace = keyspace;
     catalog->graph_vectors_min = SEARCH_GRAPH_VECTORS_MIN;
-    catalog->old_values.bytes_max = SEARCH_OLD_VALUES_SIZE_MAX;
+    catalog_set_maxmemory(catalog, 0);
     observer_init(catalog);
     names_init(catalog);
     list_init(&catalog->busy);
@@ -41,9 +45,11 @@ void catalog_destroy(struct search_catalog *catalog)
     memory_free(catalog);
 }
 
-void catalog_limit_old_values(struct search_catalog *catalog, size_t bytes_max)
+void catalog_set_maxmemory(struct search_catalog *catalog, size_t maxmemory)
 {
-    catalog->old_values.bytes_max = bytes_max;
+    if (maxmemory == 0) maxmemory = SIZE_MAX;
+    catalog->old_values.bytes_max = MIN(maxmemory / OLD_VALUES_PART, SEARCH_OLD_VALUES_SIZE_MAX);
+    catalog->backlog_bytes_max = MIN(maxmemory / BACKLOG_PART, SEARCH_BACKLOG_SIZE_MAX);
 }
 
 bool catalog_has_work(const struct search_catalog *catalog, time_ms wall_ms)

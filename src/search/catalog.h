@@ -54,8 +54,8 @@ bool catalog_has_work(const struct search_catalog *catalog, time_ms wall_ms);
 void catalog_work(struct search_catalog *catalog, time_ms wall_ms, int64_t *work);
 /* Dates the failures that follow. Milliseconds could not order those of several shards. */
 void catalog_set_failure_time(struct search_catalog *catalog, time_us wall_us);
-/* Sets the limit on the old values that are kept for queries. */
-void catalog_limit_old_values(struct search_catalog *catalog, size_t bytes_max);
+/* Scales the limits on backlogs and on old values down for a small node. 0: it has no limit. */
+void catalog_set_maxmemory(struct search_catalog *catalog, size_t maxmemory);
 /* Between these two calls, only whole slots may be dropped, each from all databases. The indexes
  * then learn of them together, so that each is visited once. */
 void catalog_begin_slot_drops(struct search_catalog *catalog);
@@ -115,7 +115,8 @@ void catalog_garbage_destroy(void *garbage);
 /* ---- Indexes that are behind ----
  *
  * An index is behind while its backlog is too large, a query waits for it, or it gets dead entries
- * faster than it is tidied. When that ends, it releases its writers. */
+ * faster than it is tidied. While the sum of all backlogs is too large, so is any that grows. When
+ * that ends, the index releases its writers. */
 
 /* How far all indexes together are behind the keys. Reading it takes constant time. */
 struct catalog_lag {
@@ -135,12 +136,15 @@ const struct catalog_lag *catalog_lag(const struct search_catalog *catalog);
 typedef void (*catalog_listener)(void *context, uint64_t written_id);
 void catalog_listen(struct search_catalog *catalog, catalog_listener listener, void *context);
 
-/* Whether such an index is behind, and has not released its writers since `release_count` was
- * `since`: the one with this id, or one that covers the key and has one of these types, each of
- * which is a bit. */
+struct index_writer {
+    uint64_t since;      /* it waits for no index that has released its writers after this count */
+    uint64_t written_id; /* the index that it has last written to, or 0 */
+};
+/* Whether a write of a key must wait, which leaves one of these types there, each of which is a
+ * bit; and whether the index that the writer has last written to is behind. */
 bool catalog_holds_key(const struct search_catalog *catalog, uint32_t db, struct bytes key,
-                       unsigned types, uint64_t since);
-bool catalog_holds_index(const struct search_catalog *catalog, uint64_t id, uint64_t since);
+                       unsigned types, struct index_writer writer);
+bool catalog_holds_index(const struct search_catalog *catalog, struct index_writer writer);
 
 /* ---- Figures ---- */
 
@@ -159,7 +163,7 @@ void catalog_stats_read(const struct catalog_entry *entry, struct catalog_stats 
 /* The documents in the slots whose bits are set. */
 uint64_t catalog_count_in_slots(const struct catalog_entry *entry, const uint8_t *slots);
 /* The sums over all indexes, and the share of the least advanced backfill. Queries and failures
- * include those of dropped indexes. */
+ * include those of dropped indexes. Reading them takes constant time. */
 void catalog_totals_read(const struct search_catalog *catalog, struct catalog_stats *stats);
 void catalog_totals_reset(struct search_catalog *catalog); /* CONFIG RESETSTAT */
 

@@ -157,35 +157,14 @@ void catalog_totals_read(const struct search_catalog *catalog, struct catalog_st
 {
     *stats = (struct catalog_stats){ .stale_count = catalog->lag.stale_count,
                                      .is_backfilling = catalog->lag.backfill_count > 0,
-                                     .index.graphs = catalog->discarded,
-                                     .backfill_share = 1,
+                                     .index = catalog->totals,
+                                     .backfill_share = backfills_share(catalog),
                                      .failure_count = catalog->failure_count,
                                      .query_count = catalog->query_count };
-    for (size_t i = 0; i < catalog->count; i++) {
-        struct catalog_stats own;
-        catalog_stats_read(catalog->entries[i], &own);
-        stats->backfill_share = MIN(stats->backfill_share, own.backfill_share);
-        stats->index.document_count += own.index.document_count;
-        stats->index.term_count += own.index.term_count;
-        stats->index.record_count += own.index.record_count;
-        stats->index.bytes += own.index.bytes;
-        stats->index.dead_bytes += own.index.dead_bytes;
-        stats->index.vector_bytes += own.index.vector_bytes;
-        stats->index.graphs.unlinked_count += own.index.graphs.unlinked_count;
-        stats->index.graphs.node_count += own.index.graphs.node_count;
-        stats->index.graphs.change_count += own.index.graphs.change_count;
-        stats->index.graphs.search_count += own.index.graphs.search_count;
-        stats->index.graphs.cached_count += own.index.graphs.cached_count;
-        stats->index.graphs.bytes += own.index.graphs.bytes;
-    }
 }
 
 void catalog_totals_reset(struct search_catalog *catalog)
 {
     catalog->failure_count = catalog->query_count = 0;
-    /* The stores keep their counters, so these two wrap around below 0. */
-    struct catalog_stats stats;
-    catalog_totals_read(catalog, &stats);
-    catalog->discarded.search_count -= stats.index.graphs.search_count;
-    catalog->discarded.cached_count -= stats.index.graphs.cached_count;
+    catalog->totals.graphs.search_count = catalog->totals.graphs.cached_count = 0;
 }

@@ -32,6 +32,7 @@ struct derived {
     /* The index's size when more than a quarter of it came to be dead; 0: that is not so. */
     size_t bloated_bytes;
     size_t uncounted_bytes, old_value_bytes; /* as told to memory_waits */
+    struct search_index_stats accounted;     /* its part of the catalog's totals */
     struct derived *next_garbage;            /* owned */
 };
 
@@ -44,6 +45,7 @@ struct catalog_name {
 struct entry_lag {
     uint64_t stale_count;
     size_t new_bytes;
+    size_t backlog_bytes; /* at most the limit, so that one large backlog does not fill the sum */
     bool is_behind, has_graph_work;
 };
 
@@ -52,6 +54,7 @@ struct backfill {
     struct list_link link; /* in one of the catalog's two lists */
     bool is_running;
     uint32_t db;
+    int32_t slot; /* it walks only that; -1: all */
     uint64_t cursor;
     uint64_t visited_count;
     struct list entries; /* of struct catalog_entry; never empty */
@@ -114,7 +117,8 @@ struct search_catalog {
     size_t running_backfill_count;
     struct heap timers;
     struct catalog_lag lag;
-    catalog_listener listener; /* may be NULL */
+    size_t backlog_bytes, backlog_bytes_max; /* the sum of all indexes; the limit for each */
+    catalog_listener listener;               /* may be NULL */
     void *listener_context;
     struct search_document document; /* serves one key after another */
     struct derived *garbage;         /* owned */
@@ -123,7 +127,8 @@ struct search_catalog {
     enum graph_mode graph_mode;
     size_t graph_vectors_min;
     uint64_t generation;
-    struct graph_totals discarded;     /* the counters of the graphs that are gone */
+    /* The sums of what the indexes have accounted. The graphs' counters include former graphs. */
+    struct search_index_stats totals;
     bool TEST_FIELD(skips_stale_keys); /* a planted bug: a query does not wait for stale keys */
     /* For the simulator: it is called when a query's moment is chosen. The result is ignored. */
     bool (*TEST_FIELD(on_moment))(void *context, time_ms wall_ms);
@@ -192,6 +197,7 @@ void backfill_leave(struct catalog_entry *entry); /* if it is in one */
 /* Whether the index has a backfill that stands still for want of memory. */
 bool backfill_is_paused(const struct catalog_entry *entry);
 double backfill_share(const struct catalog_entry *entry);
+double backfills_share(const struct search_catalog *catalog); /* of the least advanced one */
 bool backfills_have_work(const struct search_catalog *catalog);
 /* Moves one of them on by a few keys, if it can. */
 void backfills_step(struct search_catalog *catalog, time_ms wall_ms, int64_t *work);

@@ -114,7 +114,8 @@ uint64_t catalog_scan_database(struct catalog_entry *entry, uint64_t cursor, tim
 {
     const struct keyspace *keyspace = entry->catalog->keyspace;
     struct database_scan scan = { .entry = entry, .wall_ms = wall_ms };
-    cursor = keyspace_scan_all(keyspace, entry->db, cursor, STEP_KEYS, copy_document_key, &scan);
+    cursor =
+        keyspace_scan_all(keyspace, entry->db, -1, cursor, STEP_KEYS, copy_document_key, &scan);
     *work -= scan.work;
     for (size_t at = 0; at < scan.copies.size;) {
         struct bytes key = next_copy(&scan.copies, &at);

@@ -5,6 +5,8 @@
  * a definition lie in the one block of its arguments. */
 #include "search/definition.h"
 
+#include "base/digest.h"
+#include "base/ensure.h"
 #include "base/memory.h"
 #include "search/aggregate/expression.h"
 #include "search/schema.h"
@@ -215,6 +217,24 @@ bool search_definition_covers(const struct search_definition *definition, struct
         if (bytes_starts_with(key, definition->prefixes[i])) return true;
     }
     return false;
+}
+
+int32_t search_slot_of_tag(struct bytes text)
+{
+    const char *open = text.size > 0 ? memchr(text.data, '{', text.size) : NULL;
+    if (open == NULL) return -1;
+    const char *close = memchr(open, '}', (size_t)(text.data + text.size - open));
+    return close != NULL && close > open + 1 ? key_slot(text) : -1;
+}
+
+/* All keys that begin with a prefix have its slot, if the prefix has a whole hash tag. */
+int32_t search_definition_slot(const struct search_definition *definition)
+{
+    ensure(definition->prefix_count > 0);
+    int32_t slot = search_slot_of_tag(definition->prefixes[0]);
+    for (size_t i = 1; i < definition->prefix_count && slot >= 0; i++)
+        if (search_slot_of_tag(definition->prefixes[i]) != slot) return -1;
+    return slot;
 }
 
 ptrdiff_t search_definition_find_field(const struct search_definition *definition,

@@ -126,6 +126,10 @@ const char *search_vector_type_name(enum vector_type type);
 const char *search_vector_metric_name(enum vector_metric metric);
 
 bool search_definition_covers(const struct search_definition *definition, struct bytes key);
+/* These return the slot of a whole hash tag in the text, or in all prefixes; -1 if there is none.
+ */
+int32_t search_slot_of_tag(struct bytes text);
+int32_t search_definition_slot(const struct search_definition *definition);
 /* Returns the index of the field with this name, or -1. */
 ptrdiff_t search_definition_find_field(const struct search_definition *definition,
                                        struct bytes name);

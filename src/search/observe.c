@@ -94,7 +94,7 @@ static void on_swapped(void *context, uint32_t first, uint32_t second)
         /* The cache file knows a graph by its database. */
         struct catalog_stats stats;
         catalog_stats_read(entry, &stats);
-        catalog->discarded.change_count += stats.index.graphs.node_count;
+        catalog->totals.graphs.change_count += stats.index.graphs.node_count;
     }
     struct catalog_database higher = *catalog_database_of(catalog, MAX(first, second));
     catalog->databases[MAX(first, second)] = catalog->databases[MIN(first, second)];

@@ -9,6 +9,8 @@
 #define KEY_WEIGHT 128
 /* What waiting queries get for each byte that is added to the backlog. */
 #define WORK_PER_BYTE 4
+/* The backlogs of all indexes together may be so many times as large as that of one. */
+#define BACKLOGS_MAX 4
 /* Fewer dead bytes are not worth a writer's wait, whatever their share. */
 #define BLOAT_BYTES_MIN (4 * MIB)
 /* While keys are stale, the graphs get only one in so many turns. Queries wait for those keys. */
@@ -35,6 +37,7 @@ static void set_lag(struct catalog_entry *entry, struct entry_lag lag, bool is_w
     struct catalog_lag *sum = &catalog->lag;
     sum->stale_count = sum->stale_count - entry->lag.stale_count + lag.stale_count;
     sum->new_bytes = sum->new_bytes - entry->lag.new_bytes + lag.new_bytes;
+    catalog->backlog_bytes = catalog->backlog_bytes - entry->lag.backlog_bytes + lag.backlog_bytes;
     sum->behind_count = sum->behind_count - entry->lag.is_behind + lag.is_behind;
     sum->graph_count = sum->graph_count - entry->lag.has_graph_work + lag.has_graph_work;
     if (lag.is_behind && !entry->lag.is_behind) list_append(&catalog->behind, &entry->behind_link);
@@ -45,6 +48,24 @@ static void set_lag(struct catalog_entry *entry, struct entry_lag lag, bool is_w
     entry->lag = lag;
     if (catalog->listener != NULL)
         catalog->listener(catalog->listener_context, is_written ? entry->id : 0);
+}
+
+static void set_totals(struct catalog_entry *entry, const struct search_index_stats *now)
+{
+    struct search_index_stats *sum = &entry->catalog->totals, *before = &entry->derived->accounted;
+    sum->document_count += now->document_count - before->document_count;
+    sum->term_count += now->term_count - before->term_count;
+    sum->record_count += now->record_count - before->record_count;
+    sum->bytes += now->bytes - before->bytes;
+    sum->dead_bytes += now->dead_bytes - before->dead_bytes;
+    sum->vector_bytes += now->vector_bytes - before->vector_bytes;
+    sum->graphs.unlinked_count += now->graphs.unlinked_count - before->graphs.unlinked_count;
+    sum->graphs.node_count += now->graphs.node_count - before->graphs.node_count;
+    sum->graphs.change_count += now->graphs.change_count - before->graphs.change_count;
+    sum->graphs.search_count += now->graphs.search_count - before->graphs.search_count;
+    sum->graphs.cached_count += now->graphs.cached_count - before->graphs.cached_count;
+    sum->graphs.bytes += now->graphs.bytes - before->graphs.bytes;
+    *before = *now;
 }
 
 static void set_busy(struct catalog_entry *entry, bool is_busy)
@@ -71,6 +92,11 @@ static uint64_t stale_count_of(const struct derived *derived)
 static size_t backlog_of(const struct derived *derived)
 {
     return derived->stale.queued_weight + search_index_writing_size(derived->index);
+}
+
+static bool has_too_many_backlogs(const struct search_catalog *catalog)
+{
+    return catalog->backlog_bytes > BACKLOGS_MAX * catalog->backlog_bytes_max;
 }
 
 static struct graph_policy policy_of(const struct catalog_entry *entry)
@@ -129,14 +155,19 @@ void upkeep_account(struct catalog_entry *entry)
 
     bool is_untidy = search_index_is_untidy(derived->index);
     bool is_awaited = !list_is_empty(&entry->waiting_runs);
-    size_t backlog_max = SEARCH_BACKLOG_SIZE_MAX / (entry->lag.is_behind ? 2 : 1);
+    size_t backlog_max = entry->catalog->backlog_bytes_max;
+    if (entry->lag.is_behind)
+        backlog_max = has_too_many_backlogs(entry->catalog) ? 0 : backlog_max / 2;
     struct entry_lag lag = {
         .stale_count = stale_count_of(derived),
         .new_bytes = derived->stale.new_weight,
+        .backlog_bytes = MIN(backlog_of(derived), entry->catalog->backlog_bytes_max),
         .is_behind = outgrows_tidying(derived, &stats, is_untidy) || is_awaited ||
                      backlog_of(derived) > backlog_max,
         .has_graph_work = search_index_has_graph_work(derived->index, policy_of(entry)),
     };
+    stats.bytes += derived->stale.bytes;
+    set_totals(entry, &stats);
     set_lag(entry, lag, false);
     set_busy(entry, is_untidy || is_awaited || lag.stale_count > 0 || may_build_graphs(entry) ||
                         old_values_are_untidy(&derived->old_values) || is_unused(entry));
@@ -153,22 +184,27 @@ static bool holds_writers(const struct catalog_entry *entry, uint64_t since)
     return entry->lag.is_behind && entry->released_at <= since;
 }
 
-bool catalog_holds_key(const struct search_catalog *catalog, uint32_t db, struct bytes key,
-                       unsigned types, uint64_t since)
-{
-    const struct index_prefix *prefix = catalog_find_prefix(catalog, db, key);
-    for (; prefix != NULL; prefix = prefix->parent)
-        if (holds_writers(prefix->entry, since) && types >> type_of(prefix->entry) & 1) return true;
-    return false;
-}
-
-bool catalog_holds_index(const struct search_catalog *catalog, uint64_t id, uint64_t since)
+bool catalog_holds_index(const struct search_catalog *catalog, struct index_writer writer)
 {
     LIST_EACH(&catalog->behind, const struct catalog_entry, entry, behind_link)
     {
-        if (entry->id == id) return holds_writers(entry, since);
+        if (entry->id == writer.written_id) return holds_writers(entry, writer.since);
     }
     return false;
+}
+
+/* A writer that goes from one index to the next would never meet one that it has put behind. */
+bool catalog_holds_key(const struct search_catalog *catalog, uint32_t db, struct bytes key,
+                       unsigned types, struct index_writer writer)
+{
+    bool is_indexed = false;
+    const struct index_prefix *prefix = catalog_find_prefix(catalog, db, key);
+    for (; prefix != NULL; prefix = prefix->parent) {
+        if (!(types >> type_of(prefix->entry) & 1)) continue;
+        if (holds_writers(prefix->entry, writer.since)) return true;
+        is_indexed = true;
+    }
+    return is_indexed && has_too_many_backlogs(catalog) && catalog_holds_index(catalog, writer);
 }
 
 /* ---- What is derived from the keys ---- */
@@ -193,9 +229,12 @@ void catalog_discard_derived(struct catalog_entry *entry)
     struct search_catalog *catalog = entry->catalog;
     struct search_index_stats stats;
     search_index_stats_read(derived->index, &stats);
-    catalog->discarded.search_count += stats.graphs.search_count;
-    catalog->discarded.cached_count += stats.graphs.cached_count;
-    catalog->discarded.change_count += stats.graphs.change_count + stats.graphs.node_count;
+    /* Only the counters stay in the totals, and each node that goes counts as a change. */
+    struct graph_totals counters = { .search_count = stats.graphs.search_count,
+                                     .cached_count = stats.graphs.cached_count,
+                                     .change_count =
+                                         stats.graphs.change_count + stats.graphs.node_count };
+    set_totals(entry, &(struct search_index_stats){ .graphs = counters });
     old_values_detach(&derived->old_values);
     entry->derived = NULL;
     upkeep_account(entry);
@@ -265,7 +304,9 @@ void upkeep_mark(struct catalog_entry *entry, const struct key *key, const struc
     struct entry_lag lag = entry->lag;
     lag.stale_count = stale_count_of(derived);
     lag.new_bytes = derived->stale.new_weight;
-    lag.is_behind |= backlog_of(derived) > SEARCH_BACKLOG_SIZE_MAX;
+    lag.backlog_bytes = MIN(backlog_of(derived), entry->catalog->backlog_bytes_max);
+    lag.is_behind |=
+        backlog_of(derived) > lag.backlog_bytes || has_too_many_backlogs(entry->catalog);
     set_lag(entry, lag, true);
     set_busy(entry, true);
 }
@@ -362,7 +403,8 @@ void catalog_set_graph_mode(struct search_catalog *catalog, enum graph_mode mode
 {
     if (catalog->graph_mode == mode) return;
     catalog->graph_mode = mode;
-    for (size_t i = 0; i < catalog->count; i++) upkeep_account(catalog->entries[i]);
+    for (size_t i = 0; catalog->totals.vector_bytes > 0 && i < catalog->count; i++)
+        upkeep_account(catalog->entries[i]);
 }
 
 void catalog_set_graph_minimum(struct search_catalog *catalog, size_t vectors_min)

@@ -76,28 +76,18 @@ void index_reply_error(struct call *call, struct bytes text)
         reply_error_relayed(call, text);
 }
 
-static bool has_hash_tag(struct bytes name)
-{
-    const char *open = name.size > 0 ? memchr(name.data, '{', name.size) : NULL;
-    if (open == NULL) return false;
-    const char *close = memchr(open, '}', (size_t)(name.data + name.size - open));
-    return close != NULL && close > open + 1;
-}
-
 int32_t index_name_slot(const struct call *call, struct bytes name)
 {
     uint32_t db = (uint32_t)call->session->db;
     if (keyspace_is_pinned(call->keyspace, db)) return (int32_t)pinned_slot(db);
-    return has_hash_tag(name) ? key_slot(name) : -1;
+    return search_slot_of_tag(name);
 }
 
-/* All keys that begin with a prefix have its slot, if the prefix has a whole hash tag. */
 int32_t index_owner_slot(const struct call *call, const struct search_definition *definition)
 {
     int32_t slot = index_name_slot(call, definition->name);
-    for (size_t i = 0; i < definition->prefix_count && slot >= 0; i++)
-        if (index_name_slot(call, definition->prefixes[i]) != slot) return -1;
-    return slot;
+    if (slot < 0 || keyspace_is_pinned(call->keyspace, (uint32_t)call->session->db)) return slot;
+    return slot == search_definition_slot(definition) ? slot : -1;
 }
 
 /* A replica in a cluster never counts. Its slots change by the bus and its keys by the stream, so

@@ -22,8 +22,6 @@
  * its limit, and must get its indexes back when it restarts. */
 #define SLACK_PART 10
 #define SLACK_MIN  ((size_t)MIB)
-/* The old values for queries take at most this part of maxmemory, beside it. */
-#define OLD_VALUES_PART 4
 
 struct search_work {
     struct job_budget budget;
@@ -172,9 +170,7 @@ static void pause_backfills(struct node *node)
 
 static void obey_maxmemory(struct node *node)
 {
-    size_t part = (size_t)node->config->maxmemory_bytes / OLD_VALUES_PART;
-    catalog_limit_old_values(node->catalog,
-                             MIN(part > 0 ? part : SIZE_MAX, (size_t)SEARCH_OLD_VALUES_SIZE_MAX));
+    catalog_set_maxmemory(node->catalog, (size_t)node->config->maxmemory_bytes);
     pause_backfills(node);
 }
 

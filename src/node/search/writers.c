@@ -68,6 +68,11 @@ static unsigned types_written(const struct call *call, const struct write_reques
     return stored == NULL ? 0 : 1u << entry_type(stored);
 }
 
+static struct index_writer writer_of(const struct session *session)
+{
+    return (struct index_writer){ session->held_since, session->written_index };
+}
+
 static bool is_held_by_keys(const struct call *call, const struct write_request *request)
 {
     const struct search_catalog *catalog = node_of(call)->catalog;
@@ -82,7 +87,7 @@ static bool is_held_by_keys(const struct call *call, const struct write_request 
             /* A deletion leaves nothing to index. */
             is_held = !(places.items[i].flags & (KEY_RM | KEY_RO)) &&
                       catalog_holds_key(catalog, request->db, request->argv[places.items[i].index],
-                                        types, call->session->held_since);
+                                        types, writer_of(call->session));
         }
     }
     memory_free(places.items);
@@ -92,11 +97,9 @@ static bool is_held_by_keys(const struct call *call, const struct write_request 
 /* What a script will write is not known, so it is judged by its session's last write too. */
 static bool is_held(const struct call *call, const struct write_request *request)
 {
-    const struct session *session = call->session;
     return is_held_by_keys(call, request) ||
            (request->entry->flags & CMD_RUNS &&
-            catalog_holds_index(node_of(call)->catalog, session->written_index,
-                                session->held_since));
+            catalog_holds_index(node_of(call)->catalog, writer_of(call->session)));
 }
 
 bool writers_must_wait(const struct call *call)

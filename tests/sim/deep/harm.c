@@ -113,5 +113,6 @@ void harm_apply(struct deep *deep, enum harm harm, unsigned who)
     if (who == DEEP_NOBODY) return;
     trace_note(deep, "HARM: %s of n%u", harms[harm].name, who);
     if (!is_lossless(deep, harm, who)) ledger_excuse(deep, NODE_BIT(who));
+    if (harm == HARM_FAILOVER) deep->failover_ms = deep->now_ms;
     harms[harm].apply(deep, who);
 }

@@ -127,6 +127,7 @@ struct deep {
     uint64_t next_order;
     uint64_t next_wire;
     struct heap events;
+    time_ms failover_ms;      /* when an operator has last ordered one; 0: never */
     time_ms slow_metadata_ms; /* when the last slow save of a metadata file ends */
     struct list wires;
     struct buffer wires_by_number; /* struct wire *; NULL: it has ended */

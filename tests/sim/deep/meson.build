@@ -72,6 +72,8 @@ deep_runs = {
   'queries while the shape changes': ['--queries', '--shape', '--histories', '4'],
   'a sole voter that saves slowly': ['--queries', '--proxy', '--only', 'failover', '--mode',
     'consensus', '--seed', '99', '--reach', 'query-meets-slow-sole-voter'],
+  'a promotion that is saved slowly': ['--queries', '--proxy', '--only', 'failover', '--mode',
+    'consensus', '--seed', '113', '--reach', 'query-meets-slow-promotion'],
   'queries beside moves by keys': ['--queries', '--only', 'move-keys,first-keys', '--histories', '12'],
   'queries at the steps of a move by keys': ['--queries', '--only', 'move-keys', '--sweep', '47'],
   'lost voters and shards': ['--only', 'lost-voters,lost-shard', '--histories', '6'],

@@ -25,6 +25,8 @@
 #define NEXT_PROBE_MS 1200
 /* From a commit until the primary has a lease, and the other nodes have heard of that. */
 #define LEASE_AGAIN_MS 200
+/* How long a manual failover may take. */
+#define FAILOVER_MS 5000
 /* The work of a turn that is too little to link a vector, or to sweep a graph. */
 #define SCANT_WORK 30
 /* Queries crawl for so long in each period. In the rest of it, those that are left come to an end.
@@ -408,12 +410,15 @@ static void take_error(struct deep *deep, const struct query_client *client,
         deep_violate(deep, "no index: n%u calls it missing, but no node has lost its memory",
                      client->target);
     deep->ledger->counts.query_errors++;
-    bool awaits_sole_voter = client->number != AUDITOR && deep->ledger->failed == 0 &&
-                             resp_value_is_error(error, "CLUSTERDOWN") &&
-                             __builtin_popcount(commits_voters(deep)) == 1 &&
-                             client->since_ms <= deep->slow_metadata_ms + LEASE_AGAIN_MS;
-    COVERAGE_MARK("query-meets-slow-sole-voter", awaits_sole_voter);
-    if (exempt_if(EXEMPT_SOLE_VOTER_SAVES_SLOWLY, awaits_sole_voter)) return;
+    bool awaits_save = client->number != AUDITOR && deep->ledger->failed == 0 &&
+                       resp_value_is_error(error, "CLUSTERDOWN") &&
+                       client->since_ms <= deep->slow_metadata_ms + LEASE_AGAIN_MS;
+    bool has_sole_voter = __builtin_popcount(commits_voters(deep)) == 1;
+    bool is_in_failover = deep->failover_ms != 0 && deep->now_ms - deep->failover_ms <= FAILOVER_MS;
+    COVERAGE_MARK("query-meets-slow-sole-voter", awaits_save && has_sole_voter);
+    COVERAGE_MARK("query-meets-slow-promotion", awaits_save && is_in_failover && !has_sole_voter);
+    if (exempt_if(EXEMPT_VOTER_SAVES_SLOWLY, awaits_save && (has_sole_voter || is_in_failover)))
+        return;
     if (clients->error[0] == 0)
         snprintf(clients->error, sizeof(clients->error), "n%u at %lld ms with %.100s",
                  client->target, (long long)(deep->now_ms - DEEP_START_MS), error->text.data);

@@ -200,6 +200,27 @@ TEST(a_script_without_keys_waits_for_the_index_that_its_client_has_last_written)
     ck_assert_str_eq(shell_heard(&shell, 0), ":1\r\n");
 }
 
+TEST(a_writer_that_goes_from_index_to_index_waits_too_and_a_light_one_does_not)
+{
+    start("appendonly no\nmaxmemory 100mb");
+    char line[1200];
+    for (int i = 0; i < 300; i++) {
+        (void)snprintf(line, sizeof(line), "FT.CREATE i%d PREFIX 1 t%d: SCHEMA w TEXT\r\n", i, i);
+        ask(line);
+    }
+    search_fix_work(shell.node, 0);
+    int count = 0;
+    do {
+        ck_assert_int_lt(++count, 120);
+        (void)snprintf(line, sizeof(line), "HSET t%d:k w %01000d\r\n", count, 0);
+    } while (ask(line)[0] != '\0');
+    ck_assert_int_gt(count, 50);
+    ck_assert_str_eq(shell_ask(&shell, 1, "HSET t299:k w x\r\nHSET other w x\r\n"), ":1\r\n:1\r\n");
+    finish_work();
+    shell_pass(&shell, 3);
+    ck_assert_str_eq(shell_heard(&shell, 0), ":1\r\n");
+}
+
 TEST(dropping_an_index_releases_its_writers)
 {
     start("");
@@ -434,6 +455,37 @@ TEST(one_walk_of_the_keys_fills_all_indexes)
     int64_t of_one = work_of_tenants(1);
     stop();
     ck_assert_int_lt(work_of_tenants(300), of_one * 3 / 2);
+}
+
+TEST(an_index_of_one_slot_walks_only_that_slot)
+{
+    start("cluster-enabled yes\nappendonly no");
+    ask("CLUSTER ADDSLOTSRANGE 0 16383\r\n");
+    shell_pass(&shell, 10000);
+    char line[96];
+    for (int i = 0; i < 1000; i++) {
+        (void)snprintf(line, sizeof(line), "HSET {t%d}:%d n 1\r\n", i % 100, i);
+        shell_say(&shell, 0, line);
+    }
+    search_fix_work(shell.node, 0);
+    ask("FT.CREATE none PREFIX 1 {none}: SCHEMA n NUMERIC\r\n"
+        "FT.CREATE one PREFIX 2 {t0}: {t0}x SCHEMA n NUMERIC\r\n");
+    ck_assert(!stats_of(0).is_backfilling);
+    int64_t work = SEARCH_ANY_WORK;
+    catalog_work(catalog(), shell.node->clock.wall_ms, &work);
+    ck_assert_int_lt(SEARCH_ANY_WORK - work, 5000);
+    ck_assert_uint_eq(stats_of(1).index.document_count, 10);
+
+    /* These are more walks than may wait, and the last indexes have two slots. */
+    for (int i = 0; i < 100; i++) {
+        (void)snprintf(line, sizeof(line),
+                       "FT.CREATE i%d PREFIX 2 {t%d}: {t%d}: SCHEMA n NUMERIC\r\n", i, i,
+                       i < 90 ? i : 0);
+        ask(line);
+    }
+    finish_work();
+    for (size_t i = 0; i < 100; i++)
+        ck_assert_uint_eq(stats_of(2 + i).index.document_count, i < 90 ? 10 : 20);
 }
 
 TEST(a_name_stays_text_in_the_metrics)
