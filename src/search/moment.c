@@ -12,8 +12,9 @@
 #define COPIED_PARTS_MAX 1024
 #define COPIED_SIZE_MAX  MIB
 /* An index may keep so much, whatever the queries of others have taken. */
-#define OWN_SIZE_MIN (4 * MIB)
-#define FREE_WORK    30
+#define OWN_SIZE_MIN  (4 * MIB)
+#define FREE_WORK     30
+#define EXPECTED_BITS 16384
 
 struct old_value {
     struct list_link in_all, in_copies;
@@ -41,7 +42,7 @@ void old_values_init(struct old_values *values, struct keyspace *keyspace,
     };
     list_init(&values->moments);
     list_init(&values->all);
-    list_init(&values->copies);
+    for (size_t i = 0; i < COUNT_OF(values->copies); i++) list_init(&values->copies[i]);
 }
 
 void old_values_detach(struct old_values *values)
@@ -133,6 +134,17 @@ static bool has_room(const struct old_values *values, size_t size)
            values->quota->bytes + size <= values->quota->bytes_max;
 }
 
+static bool is_expected(const struct old_values *values, uint64_t hash)
+{
+    if (values->large_count == 0) return false;
+    uint64_t bit = hash % EXPECTED_BITS;
+    LIST_EACH(&values->moments, const struct moment, moment, link)
+    {
+        if (moment->expected != NULL && moment->expected[bit / 8] >> bit % 8 & 1) return true;
+    }
+    return false;
+}
+
 static void copy_value(struct old_values *values, struct old_value *value,
                        const struct entry *entry)
 {
@@ -143,12 +155,14 @@ static void copy_value(struct old_values *values, struct old_value *value,
     if ((size > COPIED_SIZE_MAX && values->large_count == 0) ||
         size > MAX(values->quota->bytes_max, OWN_SIZE_MIN))
         return;
-    while (!has_room(values, size) && !list_is_empty(&values->copies))
-        free_copy(values, LIST_FIRST(&values->copies, struct old_value, in_copies));
+    size_t rank = is_expected(values, value->hash);
+    for (size_t i = 0; i <= rank; i++)
+        while (!has_room(values, size) && !list_is_empty(&values->copies[i]))
+            free_copy(values, LIST_FIRST(&values->copies[i], struct old_value, in_copies));
     if (!has_room(values, size)) return;
     value->copy = keyspace_copy_entry(entry);
     value->copy_bytes = size;
-    list_append(&values->copies, &value->in_copies);
+    list_append(&values->copies[rank], &value->in_copies);
     count_bytes(values, (int64_t)size);
 }
 
@@ -197,6 +211,19 @@ void moment_close(struct moment *moment)
     list_remove(&moment->link);
     moment->values->large_count -= moment->needs_large;
     moment->values = NULL;
+}
+
+void moment_fini(struct moment *moment)
+{
+    ensure(!moment_is_open(moment));
+    memory_free(moment->expected);
+}
+
+void moment_expect(struct moment *moment, const struct key *key)
+{
+    if (moment->expected == NULL) moment->expected = memory_alloc_zero(EXPECTED_BITS / 8);
+    uint64_t bit = key->hash % EXPECTED_BITS;
+    moment->expected[bit / 8] |= (uint8_t)(1u << bit % 8);
 }
 
 bool moment_find(struct moment *moment, const struct key *key, const struct entry **entry)

@@ -4,7 +4,8 @@
  * key is therefore copied before it changes, once for all queries.
  *
  * Most copies are never read. So a large value is not copied at first, and the oldest copies go
- * when memory is short. Only a query that then needs such a value is affected. */
+ * when memory is short. Only a query that then needs such a value is affected. It begins anew, and
+ * says which keys it expects to need. */
 #ifndef EIR_SEARCH_MOMENT_H
 #define EIR_SEARCH_MOMENT_H
 
@@ -21,7 +22,8 @@ struct old_values {
     uint64_t last_number;
     size_t large_count; /* of the moments that need large values */
     struct list all;    /* owns the old values, oldest first */
-    struct list copies; /* those that have their copy */
+    /* Those that have their copy: the ones that no moment expects to need, and the others. */
+    struct list copies[2];
     size_t bytes;
 };
 
@@ -30,8 +32,9 @@ struct moment {
     struct old_values *values; /* borrowed */
     struct list_link link;
     uint64_t number;
-    bool needs_large; /* it may be set while the moment is closed */
-    bool has_missed;  /* a value was asked for that has not been kept */
+    bool needs_large;  /* it may be set while the moment is closed */
+    bool has_missed;   /* a value was asked for that has not been kept */
+    uint8_t *expected; /* owned; NULL, or a bit for the hash of each key that it expects to need */
 };
 
 void old_values_init(struct old_values *values, struct keyspace *keyspace,
@@ -48,6 +51,9 @@ void old_values_tidy(struct old_values *values, int64_t *work);
 
 void moment_open(struct moment *moment, struct old_values *values);
 void moment_close(struct moment *moment);
+void moment_fini(struct moment *moment); /* it must be closed */
+/* From its next opening on, this key's copy is among the last to go. */
+void moment_expect(struct moment *moment, const struct key *key);
 
 static inline bool moment_is_open(const struct moment *moment)
 {

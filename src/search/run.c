@@ -20,6 +20,10 @@
 #define EXTRA_WORK_MAX 200000
 /* A run that is measured reads the clock after so much matching or sorting: about 2 us. */
 #define MEASURED_WORK 200
+/* A run fails when it has missed an old value so often. */
+#define MISSES_MAX 4
+/* A run that begins anew expects to need its rows again, unless it has more. */
+#define EXPECTED_ROWS_MAX 2000
 
 struct search_run {
     struct catalog_entry *entry; /* borrowed; NULL once the run is abandoned */
@@ -32,6 +36,8 @@ struct search_run {
     struct list_link waiting_link; /* in the entry's list, while it waits for stale keys */
     bool has_begun;
     uint64_t attempt;
+    unsigned miss_count;
+    bool has_page;             /* the scan of this attempt is done */
     struct search_scope scope; /* once it has begun */
     struct moment moment;      /* open while the run may read keys */
     /* At most one of these three is set. All are owned. */
@@ -136,7 +142,7 @@ static void discard_scan(struct search_run *run)
 {
     if (run->aggregation != NULL && run->has_begun) aggregation_rewind(run->aggregation);
     end_scan(run);
-    run->has_begun = run->has_all_rows = false;
+    run->has_begun = run->has_all_rows = run->has_page = false;
 }
 
 static struct search_run *first_large_run(struct search_catalog *catalog)
@@ -273,6 +279,7 @@ void search_run_destroy(struct search_run *run)
 {
     if (run == NULL) return;
     if (run->entry != NULL) leave_entry(run);
+    moment_fini(&run->moment);
     aggregation_destroy(run->aggregation);
     clause_times_destroy(run->clause_times);
     search_request_destroy(run->request);
@@ -438,6 +445,7 @@ static enum run_state step_scan(struct search_run *run, int64_t *work, struct se
     int64_t before = memory_used_by_thread();
     enum scan_state state = search_scan_step(run->scan, work, error);
     count_scan(run, before);
+    run->has_page = state == SCAN_DONE && run->aggregation == NULL;
     if (run->moment.has_missed) return RUN_MORE;
     if (state != SCAN_DONE || run->aggregation == NULL) return state_of(state);
     begin_source(run);
@@ -489,12 +497,19 @@ static enum run_state advance_measured(struct search_run *run, time_ms wall_ms, 
     return state;
 }
 
-/* The second attempt has even large values kept for it. */
+/* The next attempt has even large values kept for it. Its page will mostly have the same keys. */
 static void begin_anew(struct search_run *run)
 {
+    size_t count = run->has_page ? search_scan_row_count(run->scan) : 0;
+    for (size_t i = 0; count <= EXPECTED_ROWS_MAX && i < count; i++) {
+        struct key key =
+            keyspace_key(run->scope.keyspace, run->scope.db, search_scan_row_at(run->scan, i).key);
+        moment_expect(&run->moment, &key);
+    }
     discard_scan(run);
-    if (run->moment.needs_large) run->why_failed = error_old_values_gone;
-    run->moment = (struct moment){ .needs_large = true };
+    if (++run->miss_count == MISSES_MAX) run->why_failed = error_old_values_gone;
+    run->moment.has_missed = false;
+    run->moment.needs_large = true;
 }
 
 /* While the scans have too much memory, only the first large one goes on. One that becomes large

@@ -13,8 +13,8 @@ SLOW = "|".join("%%%%%%zzzzzzzz%d%%%%%%" % n for n in range(3000))
 
 def load_words(client, count=20000):
     client.call("FT.CREATE", "words", "PREFIX", 1, "w:", "SCHEMA", "t", "TEXT", "n", "NUMERIC")
-    client.pipeline([("HSET", "w:%d" % i, "n", i, "t", " ".join("w%dx%d" % (i, j) for j in range(9)))
-                     for i in range(count)])
+    texts = [" ".join("w%dx%d" % (i, j) for j in range(9)) for i in range(count)]
+    client.pipeline([("HSET", "w:%d" % i, "n", i, "t", text) for i, text in enumerate(texts)])
     client.call("FT.SEARCH", "words", "*", "LIMIT", 0, 0)
 
 
