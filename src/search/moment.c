@@ -73,6 +73,7 @@ static void count_bytes(struct old_values *values, int64_t change)
 
 static void free_copy(struct old_values *values, struct old_value *value)
 {
+    ensure(value != NULL);
     if (value->copy == NULL) return;
     keyspace_free_copy(values->keyspace, value->copy);
     value->copy = NULL;
@@ -82,6 +83,7 @@ static void free_copy(struct old_values *values, struct old_value *value)
 
 static void free_value(struct old_values *values, struct old_value *value)
 {
+    ensure(value != NULL);
     if (value->older != NULL) value->older->newer = value->newer;
     if (value->newer != NULL) {
         value->newer->older = value->older;

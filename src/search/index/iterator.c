@@ -397,12 +397,18 @@ static enum iterator_answer ask_any(struct iterator_context *context, struct sea
     return ask_list(any, id);
 }
 
+/* The time of an iterator without a clause of its own goes to the clause around it. */
+static void note_clause(struct iterator_context *context, const struct query_node *clause)
+{
+    if (clause != NULL) probe_enter(context->probe, STAGE_MATCHING, clause);
+}
+
 enum iterator_answer iterator_ask(struct iterator_context *context,
                                   struct search_iterator *iterator, uint64_t id, uint64_t demand)
 {
     *context->work -= 1;
     if (iterator->next > id) return ANSWER_NO;
-    if (iterator->node != NULL) probe_enter(context->probe, STAGE_MATCHING, iterator->node);
+    note_clause(context, iterator->node);
     switch (iterator->kind) {
     case ITERATOR_NONE: iterator->next = ID_END; return ANSWER_NO;
     case ITERATOR_ALL: iterator->next = id + 1; return ANSWER_YES;

@@ -12,6 +12,7 @@
 #include "resp/read.h"
 #include "search/catalog_internal.h"
 #include "search/run.h"
+#include <math.h>
 #include <stdarg.h>
 
 #define STEPS     1500
@@ -598,8 +599,8 @@ static void begin_slow_query(int side)
 static bool are_equal(const struct model_document *a, const struct model_document *b)
 {
     return strcmp(a->t, b->t) == 0 && strcmp(a->w, b->w) == 0 &&
-           (a->n == b->n || (a->n != a->n && b->n != b->n)) &&
-           (a->v == b->v || (a->v != a->v && b->v != b->v));
+           (a->n == b->n || (isnan(a->n) && isnan(b->n))) &&
+           (a->v == b->v || (isnan(a->v) && isnan(b->v)));
 }
 
 static void check_content(int side, struct bytes name, int key)
