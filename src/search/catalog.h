@@ -139,6 +139,7 @@ void catalog_listen(struct search_catalog *catalog, catalog_listener listener, v
 struct index_writer {
     uint64_t since;      /* it waits for no index that has released its writers after this count */
     uint64_t written_id; /* the index that it has last written to, or 0 */
+    bool lacks_room;     /* it waits in spite of `since`, and for the sum of all backlogs */
 };
 /* Whether a write of a key must wait, which leaves one of these types there, each of which is a
  * bit; and whether the index that the writer has last written to is behind. */

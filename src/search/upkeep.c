@@ -179,16 +179,16 @@ static enum value_type type_of(const struct catalog_entry *entry)
     return entry->definition->is_json ? VALUE_JSON : VALUE_HASH;
 }
 
-static bool holds_writers(const struct catalog_entry *entry, uint64_t since)
+static bool holds_writer(const struct catalog_entry *entry, struct index_writer writer)
 {
-    return entry->lag.is_behind && entry->released_at <= since;
+    return entry->lag.is_behind && (entry->released_at <= writer.since || writer.lacks_room);
 }
 
 bool catalog_holds_index(const struct search_catalog *catalog, struct index_writer writer)
 {
     LIST_EACH(&catalog->behind, const struct catalog_entry, entry, behind_link)
     {
-        if (entry->id == writer.written_id) return holds_writers(entry, writer.since);
+        if (entry->id == writer.written_id) return holds_writer(entry, writer);
     }
     return false;
 }
@@ -201,10 +201,11 @@ bool catalog_holds_key(const struct search_catalog *catalog, uint32_t db, struct
     const struct index_prefix *prefix = catalog_find_prefix(catalog, db, key);
     for (; prefix != NULL; prefix = prefix->parent) {
         if (!(types >> type_of(prefix->entry) & 1)) continue;
-        if (holds_writers(prefix->entry, writer.since)) return true;
+        if (holds_writer(prefix->entry, writer)) return true;
         is_indexed = true;
     }
-    return is_indexed && has_too_many_backlogs(catalog) && catalog_holds_index(catalog, writer);
+    return is_indexed && has_too_many_backlogs(catalog) &&
+           (writer.lacks_room || catalog_holds_index(catalog, writer));
 }
 
 /* ---- What is derived from the keys ---- */

@@ -14,6 +14,11 @@
 /* A backlog takes at most this part of maxmemory. After a load it is as large as all documents,
  * whose index may be far smaller. */
 #define RESERVED_PART 20
+/* An index may be so many times as large as its texts. If that might not fit and nothing can be
+ * evicted, hundreds of writers must not be released at once. So that none starves, each takes its
+ * turn anyway after this time. */
+#define GROWTH_MAX  64
+#define PATIENCE_MS 1000
 
 static bool has_writers_to_hold(const struct node *node)
 {
@@ -68,9 +73,14 @@ static unsigned types_written(const struct call *call, const struct write_reques
     return stored == NULL ? 0 : 1u << entry_type(stored);
 }
 
-static struct index_writer writer_of(const struct session *session)
+static struct index_writer writer_of(const struct call *call)
 {
-    return (struct index_writer){ session->held_since, session->written_index };
+    const struct session *session = call->session;
+    bool is_patient = !wait_has_begun(session, WAIT_INDEXING) ||
+                      call->now_ms - session->blocked.wait.since_ms < PATIENCE_MS;
+    size_t growth = GROWTH_MAX * catalog_lag(node_of(call)->catalog)->new_bytes;
+    return (struct index_writer){ session->held_since, session->written_index,
+                                  is_patient && engine_is_nearly_full(call->engine, growth) };
 }
 
 static bool is_held_by_keys(const struct call *call, const struct write_request *request)
@@ -87,7 +97,7 @@ static bool is_held_by_keys(const struct call *call, const struct write_request 
             /* A deletion leaves nothing to index. */
             is_held = !(places.items[i].flags & (KEY_RM | KEY_RO)) &&
                       catalog_holds_key(catalog, request->db, request->argv[places.items[i].index],
-                                        types, writer_of(call->session));
+                                        types, writer_of(call));
         }
     }
     memory_free(places.items);
@@ -99,7 +109,7 @@ static bool is_held(const struct call *call, const struct write_request *request
 {
     return is_held_by_keys(call, request) ||
            (request->entry->flags & CMD_RUNS &&
-            catalog_holds_index(node_of(call)->catalog, writer_of(call->session)));
+            catalog_holds_index(node_of(call)->catalog, writer_of(call)));
 }
 
 bool writers_must_wait(const struct call *call)

@@ -1,5 +1,7 @@
 """Tests search beside other clients: one moment for each query, late pages, and many indexes."""
 import concurrent.futures
+import itertools
+import random
 import threading
 
 import eirtest
@@ -142,6 +144,26 @@ class Alone(eirtest.TestCase):
         wait_until(lambda: operator.ask("SCRIPT", "KILL") == "OK")
         self.assertIn("killed", str(client.read()))
         self.assertEqual(client.call("FT.SEARCH", "words", "w7x1", "NOCONTENT"), [1, b"w:7"])
+
+    def test_a_load_by_many_clients_ends_near_maxmemory(self):
+        chance = random.Random(1)
+        for index_count in 1, 500:
+            server = self.start_server(maxmemory="20mb")
+            clients = [server.client() for _ in range(400)]
+            clients[0].pipeline([("FT.CREATE", i, "PREFIX", 1, "%d:" % i, "SCHEMA", "t", "TEXT")
+                                 for i in range(index_count)])
+            keys, replies = ("%d:%d" % (i % index_count, i) for i in itertools.count()), []
+            while not any(isinstance(reply, Exception) for reply in replies):
+                # Nearly each pair of these characters is a new term.
+                texts = ["".join(chr(0x4e00 + chance.randrange(20000)) for _ in range(300))
+                         for _ in clients]
+                for client, text in zip(clients, texts):
+                    client.send("HSET", next(keys), "t", text)
+                replies = [client.read() for client in clients]
+            wait_until(lambda: clients[0].info("search")["eir_search_stale_keys"] == "0")
+            memory = clients[0].info("memory")
+            used = int(memory["used_memory"]) - int(memory["mem_not_counted_for_evict"])
+            self.assertLess(used, 22 * 2**20)
 
     def test_one_user_cannot_take_all_cursors(self):
         server = self.start_server()
