@@ -3,7 +3,7 @@
  * Reads share one hop as a pipeline, so that many of them cost one system call. A member lets no
  * part take a second slice there, but sends it back. Such a slow part, and any write, gets a hop of
  * its own, or waits a little for one in a queue. So slow parts hold up no others for long, and only
- * those that are slow at the same time make the number of connections grow.
+ * those that take long at the same time make the number of connections grow.
  *
  * Input from a hop only updates the part and makes its gather due. gather.c decides the rest. */
 #include "node/proxy/pool.h"
@@ -16,7 +16,8 @@
  * Otherwise queries that time out could pile up there without limit, as during CLIENT PAUSE. */
 #define SHARED_SIZE_MAX (4 * MIB)
 #define PAUSE_LOG_MAX   6 /* a part is sent again after 0, 1, 2 ... 64 ms */
-/* With so many hops of their own to a member, a part waits so long before it opens another. */
+/* A pool has so many hops for slow parts. Whenever none of them has answered for so long while
+ * parts wait, it may have a quarter more. Many parts that each end soon do not make it grow. */
 #define OWN_HOPS 4
 #define QUEUE_MS 50
 /* The replies to all reads of a node have at most the first size, or maxmemory, which counts as at
@@ -175,6 +176,7 @@ static bool hop_take(struct node *node, struct proxy_hop *hop, struct bytes repl
     if (part != NULL && !is_frame) keep_reply(node, part, reply);
 
     if (hop == pool->shared) return true;
+    pool->progress_ms = node->clock.now_ms;
     list_prepend(&pool->idle, &hop->in_client);
     struct pool_part *next = LIST_FIRST(&pool->queue, struct pool_part, link);
     if (next == NULL) return true;
@@ -197,7 +199,8 @@ static void forget_hop(struct node *node, struct proxy_hop *hop)
         return;
     }
     list_remove(&hop->in_client);
-    if (--pool->own_count >= OWN_HOPS) return;
+    pool->own_max = --pool->own_count;
+    if (pool->own_count >= OWN_HOPS) return;
     LIST_EACH(&pool->queue, struct pool_part, part, link)
     {
         take_off(part);
@@ -226,22 +229,31 @@ static const struct hop_user pooled_hops = { hop_opened, hop_take, hop_buffered,
 
 /* ---- sending ------------------------------------------------------------------------------- */
 
-static bool is_overdue(const struct node *node, const struct pool_part *part)
+static bool may_open_own(const struct node *node, const struct hop_pool *pool)
 {
-    return part->overdue_ms != 0 && part->overdue_ms <= node->clock.now_ms;
+    return pool->own_count < OWN_HOPS ||
+           (pool->own_count < pool->own_max && !clients_exceed_limit(node, 1));
 }
 
 time_ms pool_review_queued(const struct node *node, struct pool_part *part)
 {
     ensure(part->state == POOL_QUEUED);
-    if (!is_overdue(node, part)) return part->overdue_ms;
+    time_ms now_ms = node->clock.now_ms;
+    if (part->overdue_ms > now_ms) return part->overdue_ms;
+    struct hop_pool *pool = &part->peer->pool;
+    if (now_ms - pool->progress_ms >= QUEUE_MS) {
+        pool->own_max = pool->own_count + pool->own_count / 4;
+        pool->progress_ms = now_ms;
+    }
+    part->overdue_ms = now_ms + QUEUE_MS;
+    if (!may_open_own(node, pool)) return part->overdue_ms;
     take_off(part);
     return TIME_NEVER;
 }
 
 static void enqueue(const struct node *node, struct proxy_peer *peer, struct pool_part *part)
 {
-    if (part->overdue_ms <= node->clock.now_ms) part->overdue_ms = node->clock.now_ms + QUEUE_MS;
+    part->overdue_ms = node->clock.now_ms + QUEUE_MS;
     part->state = POOL_QUEUED;
     part->peer = peer;
     list_append(&peer->pool.queue, &part->link);
@@ -257,12 +269,11 @@ const char *pool_send(struct node *node, struct proxy_peer *peer, struct pool_pa
     struct proxy_hop *hop =
         is_shared ? pool->shared : LIST_FIRST(&pool->idle, struct proxy_hop, in_client);
     if (hop == NULL) {
-        bool is_at_limit = clients_exceed_limit(node, 1);
-        if (!is_shared && pool->own_count >= OWN_HOPS && (is_at_limit || !is_overdue(node, part))) {
+        if (!is_shared && !may_open_own(node, pool)) {
             enqueue(node, peer, part);
             return NULL;
         }
-        if (is_at_limit) return "the node of the client has reached maxclients";
+        if (clients_exceed_limit(node, 1)) return "the node of the client has reached maxclients";
         hop = proxy_hop_create(node, peer, NULL, &why);
         if (hop == NULL) return why;
         hop->user = &pooled_hops;

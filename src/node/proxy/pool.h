@@ -63,7 +63,8 @@ struct gather {
 
 /* Sends or queues an unsent part. Returns NULL, or why the member can be sent nothing now. */
 const char *pool_send(struct node *node, struct proxy_peer *peer, struct pool_part *part);
-/* Makes a queued part unsent if it is overdue. Returns when it will be, or TIME_NEVER. */
+/* Makes a queued part unsent if it is overdue and the pool may grow. Returns when to ask again, or
+ * TIME_NEVER. */
 time_ms pool_review_queued(const struct node *node, struct pool_part *part);
 /* Ends the part at its member if that is possible, and destroys it. */
 void pool_abandon(struct node *node, struct pool_part *part);

@@ -61,10 +61,12 @@ struct subscription_link {
 /* The hops to one member that carry the parts of gathers (pool.c). NULL: not opened. */
 struct hop_pool {
     struct proxy_hop *shared;
-    size_t shared_size; /* of the commands on `shared` that have no answer yet */
-    size_t own_count;   /* of the other hops, each of which carries one part at a time */
-    struct list idle;   /* those that carry none, by their `in_client`; the last used first */
-    struct list queue;  /* the parts that wait for one */
+    size_t shared_size;  /* of the commands on `shared` that have no answer yet */
+    size_t own_count;    /* of the other hops, each of which carries one part at a time */
+    size_t own_max;      /* how many there may be, if that is more than at first */
+    time_ms progress_ms; /* when one has last answered, or that number has risen */
+    struct list idle;    /* those that carry none, by their `in_client`; the last used first */
+    struct list queue;   /* the parts that wait for one */
 };
 
 /* The proxy's state for one node of the cluster, which may be the proxy's own node. */
