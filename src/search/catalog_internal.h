@@ -118,7 +118,8 @@ struct search_catalog {
     struct heap timers;
     struct catalog_lag lag;
     size_t backlog_bytes, backlog_bytes_max; /* the sum of all indexes; the limit for each */
-    catalog_listener listener;               /* may be NULL */
+    uint64_t admitted_at;      /* the release_count when an overdue writer was last admitted */
+    catalog_listener listener; /* may be NULL */
     void *listener_context;
     struct search_document document; /* serves one key after another */
     struct derived *garbage;         /* owned */

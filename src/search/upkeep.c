@@ -208,6 +208,13 @@ bool catalog_holds_key(const struct search_catalog *catalog, uint32_t db, struct
            (writer.lacks_room || catalog_holds_index(catalog, writer));
 }
 
+bool catalog_admit_overdue(struct search_catalog *catalog)
+{
+    bool is_first = catalog->admitted_at != catalog->lag.release_count;
+    catalog->admitted_at = catalog->lag.release_count;
+    return is_first;
+}
+
 /* ---- What is derived from the keys ---- */
 
 struct derived *catalog_derive(struct catalog_entry *entry)

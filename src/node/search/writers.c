@@ -15,8 +15,8 @@
  * whose index may be far smaller. */
 #define RESERVED_PART 20
 /* An index may be so many times as large as its texts. If that might not fit and nothing can be
- * evicted, hundreds of writers must not be released at once. So that none starves, each takes its
- * turn anyway after this time. */
+ * evicted, hundreds of writers must not be released at once. So that none starves, each release
+ * lets one go on that has waited for this time. */
 #define GROWTH_MAX  64
 #define PATIENCE_MS 1000
 
@@ -54,6 +54,7 @@ struct write_request {
     const struct command_entry *entry;
     const struct bytes *argv;
     uint32_t argc;
+    struct index_writer writer;
 };
 
 /* Returns a bit for each type of document that the request may leave at its keys. RENAME, EXPIRE
@@ -73,16 +74,6 @@ static unsigned types_written(const struct call *call, const struct write_reques
     return stored == NULL ? 0 : 1u << entry_type(stored);
 }
 
-static struct index_writer writer_of(const struct call *call)
-{
-    const struct session *session = call->session;
-    bool is_patient = !wait_has_begun(session, WAIT_INDEXING) ||
-                      call->now_ms - session->blocked.wait.since_ms < PATIENCE_MS;
-    size_t growth = GROWTH_MAX * catalog_lag(node_of(call)->catalog)->new_bytes;
-    return (struct index_writer){ session->held_since, session->written_index,
-                                  is_patient && engine_is_nearly_full(call->engine, growth) };
-}
-
 static bool is_held_by_keys(const struct call *call, const struct write_request *request)
 {
     const struct search_catalog *catalog = node_of(call)->catalog;
@@ -97,7 +88,7 @@ static bool is_held_by_keys(const struct call *call, const struct write_request 
             /* A deletion leaves nothing to index. */
             is_held = !(places.items[i].flags & (KEY_RM | KEY_RO)) &&
                       catalog_holds_key(catalog, request->db, request->argv[places.items[i].index],
-                                        types, writer_of(call));
+                                        types, request->writer);
         }
     }
     memory_free(places.items);
@@ -109,24 +100,40 @@ static bool is_held(const struct call *call, const struct write_request *request
 {
     return is_held_by_keys(call, request) ||
            (request->entry->flags & CMD_RUNS &&
-            catalog_holds_index(node_of(call)->catalog, writer_of(call)));
+            catalog_holds_index(node_of(call)->catalog, request->writer));
+}
+
+static bool is_any_held(const struct call *call, bool lacks_room)
+{
+    const struct session *session = call->session;
+    struct index_writer writer = { session->held_since, session->written_index, lacks_room };
+    uint32_t db = (uint32_t)session->db;
+    if (is_held(call, &(struct write_request){ db, call->entry, call->argv, call->argc, writer }))
+        return true;
+    bool is_exec = call->entry->flags & CMD_IS_EXEC;
+    for (const struct queued_command *queued = is_exec ? session->queue_first : NULL;
+         queued != NULL; queued = queued->next) {
+        struct write_request request = { db, queued->entry, queued->argv, queued->argc, writer };
+        if (is_held(call, &request)) return true;
+        db = database_after(call->keyspace, db, queued->entry, queued->argv, queued->argc);
+    }
+    return false;
 }
 
 bool writers_must_wait(const struct call *call)
 {
     struct session *session = call->session;
+    struct search_catalog *catalog = node_of(call)->catalog;
     bool is_exec = call->entry->flags & CMD_IS_EXEC;
     if (session->flags & SESSION_MULTI && !is_exec) return false;
-    if (!wait_has_begun(session, WAIT_INDEXING))
-        session->held_since = catalog_lag(node_of(call)->catalog)->release_count;
-    uint32_t db = (uint32_t)session->db;
-    if (is_held(call, &(struct write_request){ db, call->entry, call->argv, call->argc }))
-        return true;
-    for (const struct queued_command *queued = is_exec ? session->queue_first : NULL;
-         queued != NULL; queued = queued->next) {
-        if (is_held(call, &(struct write_request){ db, queued->entry, queued->argv, queued->argc }))
-            return true;
-        db = database_after(call->keyspace, db, queued->entry, queued->argv, queued->argc);
+    bool has_waited = wait_has_begun(session, WAIT_INDEXING);
+    if (!has_waited) session->held_since = catalog_lag(catalog)->release_count;
+    if (is_any_held(call, false)) return true;
+    if (engine_is_nearly_full(call->engine, GROWTH_MAX * catalog_lag(catalog)->new_bytes) &&
+        is_any_held(call, true)) {
+        bool is_overdue =
+            has_waited && call->now_ms - session->blocked.wait.since_ms >= PATIENCE_MS;
+        if (!is_overdue || !catalog_admit_overdue(catalog)) return true;
     }
     if ((call->entry->flags | (is_exec ? session->queue_flags_any : 0)) & CMD_RUNS)
         session->written_index = 0;

@@ -64,7 +64,7 @@ class Shards(eirtest.TestCase):
         client.call("CONFIG", "SET", "maxmemory", limit)
         reply = client.ask("FT.AGGREGATE", "i", "*", "APPLY", "'%s'" % ("x" * (limit // 5500)),
                            "AS", "a")
-        self.assertIn("needs more memory than is left", str(reply))
+        self.assertIn("replies need more memory than is left", str(reply))
         aggregations.check(self, client, self.found, range(5))
 
     @eirtest.long
