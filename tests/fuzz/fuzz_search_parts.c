@@ -138,7 +138,7 @@ static void check_merge(const struct query *query, const struct buffer *texts,
     ensure(page.count == MIN(wanted_count - offset, query->page.limit));
     for (size_t i = 0; i < page.count; i++)
         ensure(bytes_equal(page.bodies[i], bytes_of(&wanted[offset + i].key, 1)));
-    memory_free(page.bodies);
+    merged_page_fini(&page);
 }
 
 /* The text gets a block of its own, so that a sanitizer sees a read beyond its end. */
@@ -154,7 +154,7 @@ static void merge_any(struct bytes text, bool may_repeat)
         if (parts[0].kind == PART_INFO) parts_merge_stats(parts, 2, &stats);
         ensure(page.count <= 2 * parts[0].row_count);
         for (size_t i = 0; i < page.count; i++) ensure(page.bodies[i].size <= text.size);
-        memory_free(page.bodies);
+        merged_page_fini(&page);
     }
     memory_free(copy);
 }
