@@ -12,6 +12,8 @@ uint64_t crc64(uint64_t crc, struct bytes bytes);
 #define SLOT_COUNT 16384
 /* The cluster slot of a key: CRC-16 of the key, or of its hash tag, modulo SLOT_COUNT. */
 uint16_t key_slot(struct bytes key);
+/* The hash tag of a key, without its braces; empty if the key has none. */
+struct bytes key_hash_tag(struct bytes key);
 
 #define SHA1_SIZE 20
 void sha1(struct bytes bytes, uint8_t digest[SHA1_SIZE]);

@@ -140,14 +140,22 @@ uint64_t crc64(uint64_t crc, struct bytes bytes)
     return crc64_by_tables(crc, bytes);
 }
 
+/* The hash tag is what stands between the first '{' and the first '}' behind it, unless empty. */
+static inline struct bytes hash_tag_or(struct bytes key, struct bytes otherwise)
+{
+    ptrdiff_t open = bytes_index_of(key, '{');
+    if (open < 0) return otherwise;
+    struct bytes tag = bytes_from(key, (size_t)open + 1);
+    ptrdiff_t close = bytes_index_of(tag, '}');
+    return close > 0 ? bytes_of(tag.data, (size_t)close) : otherwise;
+}
+
 uint16_t key_slot(struct bytes key)
 {
-    /* The hash tag: what stands between the first '{' and the first '}' behind it, unless empty. */
-    ptrdiff_t open = bytes_index_of(key, '{');
-    if (open >= 0) {
-        struct bytes tag = bytes_from(key, (size_t)open + 1);
-        ptrdiff_t close = bytes_index_of(tag, '}');
-        if (close > 0) key = bytes_of(tag.data, (size_t)close);
-    }
-    return crc16(key) % SLOT_COUNT;
+    return crc16(hash_tag_or(key, key)) % SLOT_COUNT;
+}
+
+struct bytes key_hash_tag(struct bytes key)
+{
+    return hash_tag_or(key, BYTES_EMPTY);
 }

@@ -35,10 +35,23 @@ struct feed {
     struct bytes view; /* what is parsed: the received bytes, or the session's own buffer */
     size_t parsed;
     size_t executed;
+    uint32_t byte_cost; /* of each byte of a request, with its share of COST_OF_READ */
     bool is_direct;  /* the view is not the session's buffer */
     bool is_halted;  /* a command must wait: nothing behind it may run */
     bool wants_more; /* the rest is no whole request */
 };
+
+static inline void feed_set_view(struct feed *feed, struct bytes view)
+{
+    feed->view = view;
+    feed->byte_cost = 1 + COST_OF_READ / ((uint32_t)view.size | 1);
+}
+
+/* What it costs to receive, parse and answer a request of this feed (slot_samples.h). */
+static inline uint64_t feed_cost(const struct feed *feed, size_t request_size, size_t reply_size)
+{
+    return request_size * feed->byte_cost + reply_size + COST_OF_REQUEST;
+}
 
 /* The command that was looked for last, as its client wrote it: often the next one is the same. */
 struct recent_command {
@@ -61,7 +74,7 @@ struct batch {
     uint32_t feed_count;
     uint32_t feed_capacity;
     struct request request;
-    struct slot_samples samples; /* of the batches that have run */
+    struct slot_samples samples; /* of the requests that have run */
 };
 
 /* What keeps requests from being plain: looked at in each turn, and again behind every request that

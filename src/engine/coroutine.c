@@ -120,7 +120,7 @@ static void enter(struct engine *engine)
     struct coroutine_runner *runner = &engine->runner;
     runner->coroutine.state = COROUTINE_RUNNING;
     runner->slice_ms = engine->clock.now_ms;
-    runner->slice_ticks = engine->ticks_last;
+    runner->slice_ticks = engine->batch.samples.run_ticks = engine->ticks_last;
 }
 
 static void mark_suspended(struct engine *engine, struct older older)
@@ -131,6 +131,9 @@ static void mark_suspended(struct engine *engine, struct older older)
     withhold_newer(engine, older);
     session_block(engine, coroutine->caller, BLOCK_SCRIPT, TIME_NEVER, NULL);
     engine->ticks_last = engine->ticks();
+    const struct batch_item *item = &engine->runner.item;
+    const struct bytes *argv = (void *)engine->runner.arguments.data;
+    engine_count_run(engine, coroutine->caller, item->entry, argv, item->argc);
 }
 
 /* Sets up what a script needs only if it runs for more than one time slice. */

@@ -63,6 +63,7 @@ struct engine *engine_create(const struct engine_options *options)
     engine->batch.argv = memory_alloc(BATCH_ARGC * sizeof(*engine->batch.argv));
     engine->batch.argv_capacity = BATCH_ARGC;
     request_init(&engine->batch.request);
+    slot_samples_init(&engine->batch.samples);
     struct hash_key hash_key = { { prng_next(&engine->prng), prng_next(&engine->prng) } };
     pubsub_init(&engine->pubsub, hash_key);
     tracking_init(&engine->tracking, hash_key);

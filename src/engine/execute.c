@@ -409,7 +409,7 @@ enum executed engine_run_request(struct engine *engine, struct session *session,
     struct session *outer = engine->running;
     if (outer == NULL) {
         engine->running = session;
-        engine->request_ticks = start;
+        engine->request_ticks = engine->batch.samples.run_ticks = start;
     }
     mute(engine, &call);
 
@@ -438,7 +438,7 @@ void engine_begin(struct engine *engine, struct engine_clock clock)
 {
     engine->clock = clock;
     engine->access.wall_ms = clock.wall_ms;
-    engine->begin_ticks = engine->ticks_last = engine->ticks();
+    engine->begin_ticks = engine->batch.samples.run_ticks = engine->ticks_last = engine->ticks();
 }
 
 void engine_execute(struct engine *engine, struct session *session, const struct bytes *argv,

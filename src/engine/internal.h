@@ -189,6 +189,21 @@ static inline struct buffer *batch_item_source(const struct batch_item *item)
     bool is_alone = feed != NULL && !feed->is_direct && feed->executed == 0;
     return is_alone && item->end == feed->view.size ? &feed->session->input : NULL;
 }
+/* Passes a request of the batch to slot_samples_take. */
+void batch_item_sample(struct engine *engine, const struct batch_item *item, uint64_t cost);
+/* Counts the time since the running request began, or since it was last counted. So each command of
+ * a script or transaction is sampled with its own key, and no time counts twice. */
+static inline void engine_count_run(struct engine *engine, const struct session *session,
+                                    const struct command_entry *entry, const struct bytes *argv,
+                                    uint32_t argc)
+{
+    struct slot_samples *samples = &engine->batch.samples;
+    uint64_t cost = (engine->ticks_last - samples->run_ticks) * COSTS_PER_NS;
+    samples->run_ticks = engine->ticks_last;
+    if (!slot_samples_count(samples, cost)) return;
+    slot_samples_take(
+        engine, &(struct sampled_request){ entry, argv, argc, (uint32_t)session->db, cost, true });
+}
 /* A call that took long, or many bytes: the logs decide what of it concerns them. */
 void call_note(const struct call *call, uint64_t taken_ns, size_t replied);
 /* Runs the row, with statistics and propagation; everything was checked before. */

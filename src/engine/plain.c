@@ -173,6 +173,8 @@ bool engine_run_plain(struct engine *engine, struct session *session, struct bat
 
     size_t asked = item->end - item->feed->executed;
     size_t replied = session->output.size - output_before;
+    uint64_t cost = feed_cost(item->feed, asked, replied);
+    if (slot_samples_count(&engine->batch.samples, cost)) batch_item_sample(engine, item, cost);
     if (__builtin_expect(asked + replied >= engine->notable.bytes, 0)) {
         engine->request_bytes = asked;
         call_note(&call, 0, replied);

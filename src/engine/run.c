@@ -179,6 +179,8 @@ void engine_run_call(struct engine *engine, struct call *call)
     else
         yield_count_slice(call->session, taken);
     struct session *caller = engine->running != NULL ? engine->running : call->session;
+    if (engine->running != NULL && caller->kind == SESSION_CLIENT)
+        engine_count_run(engine, call->session, call->entry, call->argv, call->argc);
     if (call->entry->flags & CMD_WRITE) uncommitted_note_write(engine, call, caller);
     if (engine->observers != 0 || caller->flags & SESSION_TRACKING) tell_observers(engine, call);
     call_finish_changes(engine, call, dirty);

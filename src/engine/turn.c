@@ -71,22 +71,34 @@ bool engine_is_busy(const struct engine *engine)
 
 /* --- a batch ----------------------------------------------------------------------------- */
 
+static void count_cost(struct engine *engine, const struct batch_item *item, size_t output_before)
+{
+    const struct feed *feed = item->feed;
+    if (feed->session->kind != SESSION_CLIENT) return;
+    size_t replied = MAX(feed->session->output.size, output_before) - output_before;
+    uint64_t cost = feed_cost(feed, item->end - feed->executed, replied);
+    if (slot_samples_count(&engine->batch.samples, cost)) batch_item_sample(engine, item, cost);
+}
+
 /* The long way, measured by itself. */
 static void run_long(struct engine *engine, struct batch_item *item)
 {
     struct feed *feed = item->feed;
     const struct keyspace *keyspace = engine->keyspace;
     const struct bytes *argv = engine->batch.argv + item->argv_at;
+    size_t output_before = feed->session->output.size;
     engine->request_bytes = item->end - feed->executed;
     /* While a script is suspended no other script gets as far as its row (busy.c). */
     bool is_coroutine = request_runs_script(feed->session, item->entry) &&
                         !coroutine_is_unfinished(&engine->runner.coroutine);
     bool must_wait = is_coroutine ? !coroutine_start(engine, feed->session, item, argv)
                                : engine_run_request(engine, feed->session, item, argv) == MUST_WAIT;
-    if (must_wait)
+    if (must_wait) {
         feed->is_halted = true;
-    else
+    } else {
+        count_cost(engine, item, output_before);
         feed->executed = item->end;
+    }
     engine->plain.is_known = false;
     if (engine->keyspace == keyspace) return;
     for (uint32_t i = 0; i < engine->batch.key_count; i++) engine->batch.keys[i].proposed = NULL;
@@ -129,10 +141,6 @@ static void batch_run(struct engine *engine)
         }
     }
     engine_measure_plain(engine, batch->items + measured, batch->count - measured);
-    if (batch->count <= batch->samples.skips)
-        batch->samples.skips -= batch->count;
-    else
-        slot_samples_take(engine);
     batch->count = 0;
     batch->argc = 0;
     batch->key_count = 0;
@@ -425,14 +433,14 @@ static void collect_feeds(struct engine *engine, const struct engine_input *inpu
     }
     LIST_EACH(&engine->work, struct session, waiting, work_link)
     {
-        feed_add(engine, waiting)->view = input_unread(waiting);
+        feed_set_view(feed_add(engine, waiting), input_unread(waiting));
     }
     for (size_t i = 0; i < count; i++) {
         struct session *session = inputs[i].session;
         if (session->fed_rest.size == 0) continue;
         struct feed *feed = feed_add(engine, session); /* behind that of its buffer */
         feed->is_direct = true;
-        feed->view = session->fed_rest;
+        feed_set_view(feed, session->fed_rest);
     }
 }
 
@@ -499,7 +507,7 @@ bool engine_run_last(struct engine *engine)
     engine->plain.is_known = false; /* the one before may have changed everything */
     engine->batch.feed_count = 0;
     struct feed *feed = feed_add(engine, session);
-    feed->view = input_unread(session);
+    feed_set_view(feed, input_unread(session));
     feed_parse(engine, feed, 1);
     batch_run(engine);
     engine->runs_last = false;

@@ -1,74 +1,321 @@
-/* Finds the busiest slot by sampling requests. Exact counting (slot_counts.c) turns the fast path
- * off. Sampling costs only one comparison for each batch of requests, and so is always on. */
+/* Samples requests in proportion to their cost, as a profiler does. Exact counting (slot_counts.c)
+ * turns the fast path off. Sampling takes a few instructions for each request, and so is always on.
+ *
+ * A request has two costs. The time that it runs is measured, unless it is plain. Receiving,
+ * parsing and answering it are derived from its size and from how many requests arrived with it,
+ * because a look at the clock is too expensive. When samples are read, the derived costs are scaled
+ * to the CPU time that the measured ones leave unexplained.
+ *
+ * The interval between samples follows the load, so that each second has about as many of them on
+ * an idle node as on a busy one. */
 #include "engine/builtin/slot_samples.h"
 
 #include "base/memory.h"
 #include "engine/internal.h"
+#include <stdlib.h>
 
-#define REQUESTS_PER_SAMPLE 64
-#define WINDOW_MS           10000
-/* The busiest slot is reported only when there are at least this many samples. A slot's share of
- * one third then has a standard error of 6 percentage points. */
-#define SAMPLES_NEEDED 64
+/* That makes 2,000 samples in all. A slot with 5 % of the time has 100 of them, so its standard
+ * error is a tenth. */
+#define SAMPLES_PER_SECOND 200
+#define INTERVAL_MIN       COST_OF_READ
+/* The main thread also saves snapshots and expires keys. Beyond this factor, unexplained time is
+ * taken for such work, or a single GET would be blamed for a whole BGSAVE. */
+#define SCALE_MAX 8.0
+/* Measured time includes what other processes took, so it may leave nothing unexplained. */
+#define SCALE_MIN 0.25
+/* A shortened key keeps at least this much of its beginning, before its hash tag. */
+#define HEAD_MIN 16
 
-/* The distance between two sampled requests varies from 32 to 96, with a mean of 64. A fixed
- * distance would always meet the same request of a client's loop. */
-static uint32_t distance_after(uint64_t sample)
+/* ---- seconds ---- */
+
+void slot_samples_init(struct slot_samples *samples)
 {
-    uint64_t scattered = (sample + 1) * 0x9e3779b97f4a7c15u;
-    scattered = (scattered ^ scattered >> 32) * 0x9e3779b97f4a7c15u;
-    return REQUESTS_PER_SAMPLE / 2 + (uint32_t)(scattered >> 40) % (REQUESTS_PER_SAMPLE + 1);
+    samples->until = samples->interval = INTERVAL_MIN;
+    prng_init(&samples->prng, 0);
 }
 
-/* Whether a request of the batch names keys. A script's `key_count` is 0 even if it declares keys,
- * but those still take places in the batch's array of keys. */
-static bool has_keys(const struct batch *batch, uint32_t at)
+static struct sampled_second *second_at(struct slot_samples *samples, int64_t number)
 {
-    uint32_t end = at + 1 < batch->count ? batch->items[at + 1].key_at : batch->key_count;
-    return batch->items[at].key_count > 0 || batch->items[at].key_at < end;
+    return &samples->seconds[(uint64_t)number % SAMPLED_SECONDS];
 }
 
-void slot_samples_take(struct engine *engine)
+static void set_interval(struct slot_samples *samples, int64_t interval)
+{
+    samples->until =
+        (int64_t)((double)samples->until / (double)samples->interval * (double)interval);
+    samples->interval = interval;
+}
+
+/* A long script's clock stands still, so `now_ms` may lie before the latest second. */
+static void advance(struct slot_samples *samples, time_ms now_ms)
+{
+    int64_t number = now_ms / 1000;
+    if (number <= samples->second) return;
+    const struct sampled_second *last = second_at(samples, samples->second);
+    /* Each sample counts as one interval, or one slow command would thin out the next second. */
+    set_interval(samples, MAX(samples->interval * last->count / SAMPLES_PER_SECOND, INTERVAL_MIN));
+    samples->second = number;
+    struct sampled_second *second = second_at(samples, number);
+    second->number = number;
+    second->cpu_us = 0;
+    second->count = 0;
+}
+
+void engine_note_cpu(struct engine *engine, time_ms now_ms, time_us cpu_us)
 {
     struct slot_samples *samples = &engine->batch.samples;
-    const struct batch *batch = &engine->batch;
-    ensure(samples->skips < batch->count);
-    uint32_t at = samples->skips;
-    for (; at < batch->count; at += distance_after(samples->count)) {
-        const struct batch_item *item = &batch->items[at];
-        if (!has_keys(batch, at)) continue;
-        size_t place = samples->count++ % SLOT_SAMPLE_COUNT;
-        samples->slots[place] = (uint16_t)batch->keys[item->key_at].slot;
-        samples->times_ms[place] = engine->clock.now_ms;
-    }
-    samples->skips = at - batch->count;
+    struct sampled_second *second = second_at(samples, samples->cpu_second);
+    if (samples->cpu_us > 0 && second->number == samples->cpu_second)
+        second->cpu_us += cpu_us - samples->cpu_us;
+    advance(samples, now_ms);
+    samples->cpu_second = samples->second;
+    samples->cpu_us = cpu_us;
 }
 
-static uint32_t rate_of(size_t sample_count, time_ms period_ms)
+/* ---- taking samples ---- */
+
+/* Keeps one sample of each pair, chosen by weight, which then stands for both. */
+static void halve(struct slot_samples *samples, struct sampled_second *second)
 {
-    uint64_t requests = (uint64_t)sample_count * REQUESTS_PER_SAMPLE;
-    return (uint32_t)(requests * 1000 / (uint64_t)MAX(period_ms, 1));
+    second->count /= 2;
+    for (size_t i = 0; i < second->count; i++) {
+        const struct slot_sample *pair = &second->samples[2 * i];
+        float weight = pair[0].weight + pair[1].weight;
+        second->samples[i] = pair[prng_unit(&samples->prng) * weight >= pair[0].weight];
+        second->samples[i].weight = weight;
+    }
+    set_interval(samples, 2 * samples->interval);
 }
+
+static void append_name(struct slot_sample *sample, struct bytes part, size_t size_max)
+{
+    size_t size = MIN(part.size, size_max);
+    ensure(sample->name_size + size <= SAMPLE_NAME_MAX);
+    if (size > 0) memcpy(sample->name + sample->name_size, part.data, size);
+    sample->name_size += size;
+}
+
+/* Of a long key, the beginning and the hash tag are kept, since they tell whose it is. */
+static void set_name(struct slot_sample *sample, struct bytes name)
+{
+    struct bytes tag = key_hash_tag(name);
+    if (tag.size == 0 || tag.data + tag.size < name.data + SAMPLE_NAME_MAX) {
+        append_name(sample, name, SAMPLE_NAME_MAX);
+        return;
+    }
+    size_t room = SAMPLE_NAME_MAX - 2, head_size = (size_t)(tag.data - name.data) - 1;
+    head_size = MIN(head_size, MAX(room - MIN(tag.size, room), HEAD_MIN));
+    append_name(sample, name, head_size);
+    append_name(sample, BYTES("{"), 1);
+    append_name(sample, tag, room - head_size);
+    append_name(sample, BYTES("}"), 1);
+}
+
+static void set_subject(struct engine *engine, struct slot_sample *sample,
+                        const struct sampled_request *request)
+{
+    const struct command_entry *entry = request->entry;
+    if (entry == NULL || !command_takes(entry->command, request->argc)) return;
+    if (entry->flags & (CMD_READ | CMD_WRITE) && keyspace_is_pinned(engine->keyspace, request->db))
+        sample->slot = (int16_t)pinned_slot(request->db);
+    if (entry->flags & CMD_NAMES_INDEX && command_index_place(entry) < request->argc) {
+        sample->subject = SAMPLE_OF_INDEX;
+        set_name(sample, request->argv[command_index_place(entry)]);
+        return;
+    }
+    struct key_places *places = &engine->places;
+    if (!keys_find(entry, request->argv, request->argc, places) || places->count == 0) return;
+    struct bytes name = request->argv[places->items[0].index];
+    if (places->items[0].flags & KEY_IS_CHANNEL) {
+        sample->slot = (int16_t)key_slot(name);
+        return;
+    }
+    sample->slot = (int16_t)keyspace_slot_of(engine->keyspace, request->db, name);
+    sample->subject = SAMPLE_OF_KEY;
+    set_name(sample, name);
+}
+
+/* Returns how many intervals have ended. Their length varies by half either way, since a fixed one
+ * would always meet the same request of a client's loop. */
+static int64_t pass_intervals(struct slot_samples *samples)
+{
+    int64_t interval = samples->interval, count = -samples->until / interval;
+    samples->until += count * interval;
+    for (; samples->until < 0; count++)
+        samples->until += prng_between(&samples->prng, interval / 2, interval + interval / 2);
+    return count;
+}
+
+void slot_samples_take(struct engine *engine, const struct sampled_request *request)
+{
+    struct slot_samples *samples = &engine->batch.samples;
+    ensure(samples->until < 0);
+    float weight = (float)pass_intervals(samples) * (float)samples->interval;
+    advance(samples, engine->clock.now_ms);
+    struct sampled_second *second = second_at(samples, samples->second);
+    if (second->count == SAMPLES_PER_SECOND_MAX) halve(samples, second);
+    struct slot_sample *sample = &second->samples[second->count++];
+    *sample = (struct slot_sample){ .entry = request->entry,
+                                    .weight = weight,
+                                    .cost = (float)request->cost,
+                                    .db = request->db,
+                                    .slot = -1,
+                                    .is_measured = request->is_measured };
+    set_subject(engine, sample, request);
+}
+
+/* Out of line, so that the fast path prepares nothing for it. */
+__attribute__((noinline)) void batch_item_sample(struct engine *engine,
+                                                 const struct batch_item *item, uint64_t cost)
+{
+    slot_samples_take(engine, &(struct sampled_request){ .entry = item->entry,
+                                                         .argv = engine->batch.argv + item->argv_at,
+                                                         .argc = item->argc,
+                                                         .db = (uint32_t)item->feed->session->db,
+                                                         .cost = cost });
+}
+
+/* ---- reading samples ---- */
+
+static bool is_recent(const struct sampled_second *second, time_ms now_ms)
+{
+    return second->number > now_ms / 1000 - SAMPLED_SECONDS;
+}
+
+static double window_s(time_ms now_ms)
+{
+    return SAMPLED_SECONDS - 1 + (double)(now_ms % 1000) / 1000;
+}
+
+/* The factors that turn costs into CPU time, in the same unit. */
+struct scales {
+    double measured, derived;
+};
+
+static struct scales find_scales(const struct slot_samples *samples, time_ms now_ms)
+{
+    double cpu = 0, measured = 0, derived = 0;
+    for (size_t i = 0; i < SAMPLED_SECONDS; i++) {
+        const struct sampled_second *second = &samples->seconds[i];
+        if (!is_recent(second, now_ms) || second->cpu_us <= 0 || second->count == 0) continue;
+        cpu += (double)second->cpu_us * 1000 * COSTS_PER_NS;
+        for (size_t j = 0; j < second->count; j++)
+            *(second->samples[j].is_measured ? &measured : &derived) += second->samples[j].weight;
+    }
+    if (cpu == 0) return (struct scales){ 1, 1 };
+    double scale = derived == 0 ? 1 : MIN(MAX((cpu - measured) / derived, SCALE_MIN), SCALE_MAX);
+    double shrink = MIN(cpu / (measured + derived * scale), 1.0);
+    return (struct scales){ shrink, shrink * scale };
+}
+
+void engine_visit_samples(const struct engine *engine, time_ms now_ms,
+                          void (*visit)(void *context, const struct cpu_sample *sample),
+                          void *context)
+{
+    const struct slot_samples *samples = &engine->batch.samples;
+    struct scales scales = find_scales(samples, now_ms);
+    double divisor = window_s(now_ms) * 1000 * COSTS_PER_NS;
+    for (size_t i = 0; i < SAMPLED_SECONDS; i++) {
+        const struct sampled_second *second = &samples->seconds[i];
+        for (size_t j = 0; is_recent(second, now_ms) && j < second->count; j++) {
+            const struct slot_sample *sample = &second->samples[j];
+            double scale = sample->is_measured ? scales.measured : scales.derived;
+            visit(context,
+                  &(struct cpu_sample){ .us_per_s = sample->weight * scale / divisor,
+                                        .entry = sample->entry,
+                                        .db = sample->db,
+                                        .slot = sample->slot,
+                                        .subject = sample->subject,
+                                        .name = bytes_of(sample->name, sample->name_size) });
+        }
+    }
+}
+
+struct slot_sums {
+    uint32_t *us_per_s;
+    double rest; /* carried from sample to sample, since one may be worth less than 1 */
+};
+
+static void add_to_slot(void *context, const struct cpu_sample *sample)
+{
+    struct slot_sums *sums = context;
+    if (sample->slot < 0) return;
+    double us_per_s = sums->rest + sample->us_per_s;
+    uint32_t whole = (uint32_t)MIN(us_per_s, 1e6);
+    sums->us_per_s[sample->slot] += whole;
+    sums->rest = MIN(us_per_s - whole, 1.0);
+}
+
+void engine_slot_cpu(const struct engine *engine, time_ms now_ms, uint32_t us_per_s[SLOT_COUNT])
+{
+    engine_visit_samples(engine, now_ms, add_to_slot, &(struct slot_sums){ .us_per_s = us_per_s });
+}
+
+struct slot_names {
+    int32_t slot;
+    size_t count;
+    struct timed_name {
+        struct bytes name;
+        double us_per_s;
+    } items[SAMPLED_SECONDS * SAMPLES_PER_SECOND_MAX];
+};
+
+static void add_name(void *context, const struct cpu_sample *sample)
+{
+    struct slot_names *names = context;
+    if (sample->slot != names->slot || sample->subject != SAMPLE_OF_KEY) return;
+    struct bytes tag = key_hash_tag(sample->name);
+    names->items[names->count++] =
+        (struct timed_name){ tag.size > 0 ? tag : sample->name, sample->us_per_s };
+}
+
+static int by_name(const void *a, const void *b)
+{
+    const struct timed_name *left = a, *right = b;
+    return bytes_compare(left->name, right->name);
+}
+
+struct bytes engine_slot_busiest_name(const struct engine *engine, uint32_t slot)
+{
+    ensure(slot < SLOT_COUNT);
+    struct slot_names *names = memory_alloc(sizeof(*names));
+    names->slot = (int32_t)slot;
+    names->count = 0;
+    engine_visit_samples(engine, engine->batch.samples.second * 1000, add_name, names);
+    qsort(names->items, names->count, sizeof(*names->items), by_name);
+    struct timed_name busiest = { .name = BYTES_EMPTY };
+    for (size_t i = 0; i < names->count; i++) {
+        struct timed_name *item = &names->items[i];
+        if (i > 0 && by_name(item, item - 1) == 0) item->us_per_s += item[-1].us_per_s;
+        if (item->us_per_s > busiest.us_per_s) busiest = *item;
+    }
+    memory_free(names);
+    return busiest.name;
+}
+
+/* With fewer requests in all, the busiest slot is of no interest. */
+#define REQUESTS_NEEDED 4096
 
 struct request_rates engine_request_rates(const struct engine *engine, time_ms now_ms)
 {
-    const struct slot_samples *samples = &engine->batch.samples;
-    uint16_t *hits = memory_alloc_zero(SLOT_COUNT * sizeof(*hits));
+    float *counts = memory_alloc_zero(SLOT_COUNT * sizeof(*counts));
     uint16_t busiest = 0;
-    size_t count = 0;
-    time_ms oldest_ms = now_ms;
-    for (size_t i = 0; i < MIN(samples->count, SLOT_SAMPLE_COUNT); i++) {
-        if (now_ms - samples->times_ms[i] > WINDOW_MS) continue;
-        count++;
-        oldest_ms = MIN(oldest_ms, samples->times_ms[i]);
-        if (++hits[samples->slots[i]] > hits[busiest]) busiest = samples->slots[i];
+    double count = 0;
+    for (size_t i = 0; i < SAMPLED_SECONDS; i++) {
+        const struct sampled_second *second = &engine->batch.samples.seconds[i];
+        for (size_t j = 0; is_recent(second, now_ms) && j < second->count; j++) {
+            const struct slot_sample *sample = &second->samples[j];
+            if (sample->is_measured || sample->slot < 0) continue;
+            count += sample->weight / sample->cost;
+            counts[sample->slot] += sample->weight / sample->cost;
+            if (counts[sample->slot] > counts[busiest]) busiest = (uint16_t)sample->slot;
+        }
     }
-    time_ms period_ms = count == SLOT_SAMPLE_COUNT ? now_ms - oldest_ms : WINDOW_MS;
-    struct request_rates rates = { .per_s = rate_of(count, period_ms) };
-    if (count >= SAMPLES_NEEDED) {
-        rates.busiest_per_s = rate_of(hits[busiest], period_ms);
+    struct request_rates rates = { .per_s = (uint32_t)(count / window_s(now_ms)) };
+    if (count >= REQUESTS_NEEDED) {
+        rates.busiest_per_s = (uint32_t)(counts[busiest] / window_s(now_ms));
         rates.busiest_slot = busiest;
     }
-    memory_free(hits);
+    memory_free(counts);
     return rates;
 }

@@ -5,6 +5,7 @@
 #include "node/core/turns.h"
 
 #include "base/memory.h"
+#include "engine/builtin/slot_samples.h"
 #include "node/core/events.h"
 #include "node/core/state.h"
 #include <stdio.h>
@@ -133,11 +134,21 @@ static void rate_sample(struct turns *turns, enum turn_rate which, uint64_t coun
     rate->samples[turns->rate_next] = more * 1000 / (uint64_t)passed_ms;
 }
 
+static void tell_cpu(struct node *node)
+{
+    if (node->options.measure == NULL) return;
+    struct node_measures measures = { 0 };
+    node->options.measure(&measures);
+    engine_note_cpu(node->engine, node->clock.now_ms,
+                    measures.cpu_user_main_us + measures.cpu_system_main_us);
+}
+
 void turns_cron(struct node *node)
 {
     struct turns *turns = &node->turns;
     time_ms passed_ms = node->clock.now_ms - turns->rated_ms;
     if (passed_ms <= 0) return;
+    if (node->clock.now_ms / 1000 != turns->rated_ms / 1000) tell_cpu(node);
     turns->rated_ms = node->clock.now_ms;
     const struct engine_counters *counters = engine_counters(node->engine);
     uint64_t internal = MIN(counters->internal_commands, counters->commands);
