@@ -58,6 +58,8 @@ class RollbackCase(voters.VotersCase):
         self.client.call("SELECT", 1)
         self.client.call("SET", KEY, "before")
         eirtest.wait_replicated(self.primary)
+        # Otherwise it might replace a crashed primary by itself, before take_over.
+        self.replica.call("CONFIG", "SET", "cluster-replica-no-failover", "yes")
         cut_stream(self.replica)
 
     def wait_synced(self):
