@@ -299,8 +299,8 @@ static const struct config_row rows[] = {
               "cluster-shards does." },
     { .name = "cluster-rebalance", .kind = &config_bool, CONFIG_FIELD(cluster_rebalance),
       .preset = "no", .flags = CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
-      .text = "Moves slots automatically to even out the memory of the shards, and spreads the "
-              "primaries over the hosts by planned failovers.",
+      .text = "Moves slots automatically to even out how full and how busy the shards are, and "
+              "spreads the primaries over the hosts by planned failovers.",
       .more = "It takes effect when most members have it, and needs consensus mode. CLUSTER PLAN "
               "shows what it would move, also while it is off." },
     { .name = "cluster-secret", .kind = &config_list, CONFIG_FIELD(cluster_secret), .preset = "",

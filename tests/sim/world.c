@@ -295,6 +295,7 @@ void sim_destroy(struct sim *sim)
     memory_free(sim->violation);
     memory_free(sim->seeds);
     memory_free(sim->shape.slot_bytes);
+    memory_free(sim->shape.slot_cpu);
     memory_free(sim->shape.balanced_us);
     memory_free(sim->cuts);
     memory_free(sim->node_of_ip);

@@ -3,12 +3,16 @@
  * A member sends its state to the leader when that changes, and now and then in case a message was
  * lost. Its load takes work to measure, so that is sent only when asked for. A cluster without a
  * shape, whose options ask for none, sends nothing. */
+#include "base/release.h"
 #include "cluster/group/leader.h"
 #include "cluster/group/planning.h"
 
 #define REPORT_PERIOD_MS       5000
 #define CROWD_REPORT_PERIOD_MS 30000
 #define ASK_PAUSE_MS           200
+/* For so many reports traffic must be uneven before slots move. Each covers the last ten seconds.
+ */
+#define TRAFFIC_REPORTS 6
 
 static uint32_t hash_text(const char *text)
 {
@@ -63,6 +67,8 @@ void member_reports_on_commit(struct cluster *cluster)
     uint64_t revision = 0;
     for (size_t i = 0; i < metadata->shard_count; i++)
         revision = MAX(revision, metadata->shards[i].revision);
+    if (planning->calm.version != revision || !node_id_equal(&metadata->leader, &cluster->me->id))
+        planning->uneven_ms = 0;
     note_period(&planning->calm, revision, cluster->now_ms);
     if (IS_PLANTED(cluster, PLANT_LEADER_FORGETS_REST) &&
         !node_id_equal(&metadata->leader, &planning->told_leader))
@@ -76,7 +82,7 @@ void member_reports_clear(struct cluster *cluster)
     struct planning *planning = cluster->group->planning;
     if (planning != NULL) {
         memory_free(planning->rows);
-        memory_free(planning->slot_sizes);
+        memory_free(planning->slot_loads);
     }
     cluster->group->planning = memory_realloc(planning, sizeof(*planning));
     memset(cluster->group->planning, 0, sizeof(*planning));
@@ -125,20 +131,21 @@ static uint64_t revision_of(const struct metadata *metadata, const struct metada
     return member->shard != NO_SHARD ? metadata->shards[member->shard].revision : 0;
 }
 
-static void take_sizes(struct planning *planning, const struct metadata *metadata, uint16_t shard,
-                       const struct member_report *report)
+static void take_slot_loads(struct planning *planning, const struct metadata *metadata,
+                            uint16_t shard, const struct member_report *report)
 {
-    if (planning->slot_sizes == NULL)
-        planning->slot_sizes = memory_alloc_zero(SLOT_COUNT * sizeof(*planning->slot_sizes));
-    struct cursor cursor = { .left = report->sizes };
+    if (planning->slot_loads == NULL)
+        planning->slot_loads = memory_alloc_zero(SLOT_COUNT * sizeof(*planning->slot_loads));
+    struct cursor sizes = { .left = report->sizes }, times = { .left = report->times };
     unsigned first, last;
     for (unsigned next = 0; slot_set_next_range(&report->slots, &next, &first, &last);) {
         for (unsigned slot = first; slot <= last; slot++) {
-            uint32_t size = (uint32_t)take_number(&cursor, 4);
-            if (metadata->owners[slot] == shard) planning->slot_sizes[slot] = size;
+            struct slot_load load = { (uint32_t)take_number(&sizes, 4) };
+            if (report->has_traffic) load.cpu_us_per_s = (uint32_t)take_number(&times, 4);
+            if (metadata->owners[slot] == shard) planning->slot_loads[slot] = load;
         }
     }
-    ensure(cursor_end(&cursor) == ERR_NONE);
+    ensure(cursor_end(&sizes) == ERR_NONE && cursor_end(&times) == ERR_NONE);
 }
 
 static void take_report(struct cluster *cluster, const struct peer *sender,
@@ -158,7 +165,7 @@ static void take_report(struct cluster *cluster, const struct peer *sender,
         row->load = report->load;
         row->load_revision = report->state.revision;
         row->load_ms = cluster->now_ms;
-        take_sizes(planning, metadata, member->shard, report);
+        take_slot_loads(planning, metadata, member->shard, report);
     }
     planning->is_due = true;
     group_review_at(cluster, cluster->now_ms + (cluster->peer_count > CROWD ? TICK_MS : 0));
@@ -274,12 +281,14 @@ static void answer(struct cluster *cluster, struct peer *asker, bool wants_load)
     effects_add(cluster, CLUSTER_MEASURE_LOAD)->needs_save = false;
 }
 
-static void put_sizes(const struct slot_set *slots, const uint64_t *slot_bytes, struct buffer *into)
+static void put_slot_loads(const struct slot_set *slots, const struct cluster_load *load,
+                           struct buffer *sizes, struct buffer *times)
 {
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         if (!slot_set_has(slots, slot)) continue;
-        uint64_t size = MIN(slot_bytes[slot], (uint64_t)(UINT32_MAX - 1) * SLOT_SIZE_UNIT);
-        put_number(into, (size + SLOT_SIZE_UNIT - 1) / SLOT_SIZE_UNIT, 4);
+        uint64_t size = MIN(load->slot_bytes[slot], (uint64_t)(UINT32_MAX - 1) * SLOT_SIZE_UNIT);
+        put_number(sizes, (size + SLOT_SIZE_UNIT - 1) / SLOT_SIZE_UNIT, 4);
+        put_number(times, load->slot_cpu != NULL ? load->slot_cpu[slot] : 0, 4);
     }
 }
 
@@ -295,21 +304,26 @@ void group_on_load(struct cluster *cluster, const struct cluster_event *event)
      * node measured. Whoever still needs the load asks again. */
     if (report.state.revision != planning->measured_revision) return;
     if (peer_has_slots(cluster->me) && load->slot_bytes == NULL) return;
-    ensure(load->busiest_slot < SLOT_COUNT);
     planning->measured_maxmemory_bytes = cluster->facts.maxmemory_bytes;
     report.state.flags &= (uint8_t)~REPORT_HAS_NEW_LIMIT;
-    report.load =
-        (struct member_load){ MIN(load->used_bytes, LOAD_BYTES_MAX),
-                              MIN(load->limit_bytes, LOAD_BYTES_MAX), load->requests_per_s,
-                              load->busiest_requests_per_s, load->busiest_slot };
+    report.load = (struct member_load){ MIN(load->used_bytes, LOAD_BYTES_MAX),
+                                        MIN(load->limit_bytes, LOAD_BYTES_MAX), load->largest,
+                                        load->busiest };
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (slot_owner(cluster, slot) == cluster->me) slot_set_add(&report.slots, slot);
-    struct buffer sizes = { 0 };
-    put_sizes(&report.slots, load->slot_bytes, &sizes);
+    struct buffer sizes = { 0 }, times = { 0 };
+    put_slot_loads(&report.slots, load, &sizes, &times);
     report.sizes = buffer_bytes(&sizes);
-    for (unsigned i = 0; i < asker_count; i++)
-        send_report(cluster, peers_find(cluster, &planning->askers[i]), &report);
+    for (unsigned i = 0; i < asker_count; i++) {
+        struct peer *asker = peers_find(cluster, &planning->askers[i]);
+        /* Only for 0.6: it would refuse the report. */
+        report.has_traffic =
+            asker == cluster->me || (asker != NULL && asker->release > RELEASE_OLDEST);
+        report.times = report.has_traffic ? buffer_bytes(&times) : BYTES_EMPTY;
+        send_report(cluster, asker, &report);
+    }
     buffer_fini(&sizes);
+    buffer_fini(&times);
 }
 
 void member_reports_on_message(struct cluster *cluster, struct peer *sender,
@@ -456,10 +470,13 @@ struct plan *member_reports_plan(const struct cluster *cluster, bool is_to_act)
 {
     const struct planning *planning = cluster->group->planning;
     struct planner_input input = { .metadata = group_metadata(cluster),
-                                   .slot_sizes = planning->slot_sizes,
+                                   .slot_loads = planning->slot_loads,
                                    .pause_left_s = member_reports_pause_left_s(cluster),
                                    .rotation = planning->rotation,
                                    .is_calm = is_calm(cluster) };
+    input.has_traffic_lasted =
+        planning->uneven_ms != 0 &&
+        cluster->now_ms - planning->uneven_ms >= (time_ms)TRAFFIC_REPORTS * REPORT_PERIOD_MS;
     size_t count = input.metadata->member_count;
     struct planner_member *members = memory_alloc((count + 1) * sizeof(*members));
     for (size_t i = 0; i < count; i++)

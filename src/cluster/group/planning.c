@@ -287,6 +287,10 @@ void planning_review(struct cluster *cluster, struct draft *draft)
      * most shard counts will do. */
     planning->rotation += 37;
     struct plan *plan = member_reports_plan(cluster, true);
+    if (!plan->has_uneven_traffic)
+        planning->uneven_ms = 0;
+    else if (planning->uneven_ms == 0)
+        planning->uneven_ms = cluster->now_ms;
     emit_state(cluster, plan);
     for (size_t i = 0; i < plan->step_count && plan->state != SHAPE_PAUSED; i++) {
         const struct plan_step *step = &plan->steps[i];

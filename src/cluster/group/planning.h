@@ -44,7 +44,7 @@ struct planning {
      * May be NULL. */
     struct report_row *rows;
     size_t row_count;
-    uint32_t *slot_sizes; /* each slot's data size; owned; NULL until a member reports its load */
+    struct slot_load *slot_loads; /* of all slots; owned; NULL until a member reports its load */
     struct period pause, resting;
     /* The time since a shard last changed, or this leader last tried a planned failover. */
     struct period calm;
@@ -64,6 +64,7 @@ struct planning {
     time_ms planned_ms;
     bool is_due;
     unsigned rotation;
+    time_ms uneven_ms;      /* since when all plans have had uneven traffic; 0: the last had none */
     uint64_t logged_digest; /* a digest of the plan's state and reason, as last logged */
 };
 

@@ -86,10 +86,44 @@ static void find_unwanted(struct census *census, size_t wanted)
 
 /* --- shards --- */
 
-uint64_t census_slot_bytes(const struct census *census, unsigned slot)
+bool slot_is_pinned(const struct census *census, unsigned slot)
 {
-    const uint32_t *sizes = census->input->slot_sizes;
-    return sizes != NULL ? (uint64_t)sizes[slot] * SLOT_SIZE_UNIT : 0;
+    return slot_set_has(&census->shape->pinned, slot) && !TEST_HOOK(census->input->ignores_pins);
+}
+
+/* What a node uses beside its slots counts against its capacity, and so does an error in their
+ * estimates. So a shard's load is 1 exactly when its smallest member is full. */
+uint64_t shard_capacity(const struct census_shard *shard)
+{
+    ensure(shard->has_loads && shard->primary != NULL);
+    uint64_t limit = LOAD_BYTES_MAX, used = shard->primary->facts->load.used_bytes;
+    MEMBERS_EACH(shard, member)
+    {
+        if (member_is_up(member)) limit = MIN(limit, member->facts->load.limit_bytes);
+    }
+    return MAX(limit + shard->bytes - MIN(limit + shard->bytes, used), limit / 100 + 1);
+}
+
+/* A tenth of each member's limit is kept free, for errors in the size estimates and for writes
+ * while slots move. */
+uint64_t shard_bytes_allowed(const struct census_shard *shard)
+{
+    ensure(shard->has_loads && shard->primary != NULL);
+    uint64_t allowed = UINT64_MAX, used = shard->primary->facts->load.used_bytes;
+    MEMBERS_EACH(shard, member)
+    {
+        if (!member_is_up(member)) continue;
+        const struct member_load *load = &member->facts->load;
+        uint64_t most = load->limit_bytes - load->limit_bytes / 10 + shard->bytes;
+        allowed = MIN(allowed, most - MIN(most, MAX(used, load->used_bytes)));
+    }
+    return allowed;
+}
+
+uint64_t shard_room(const struct census_shard *shard)
+{
+    uint64_t allowed = shard_bytes_allowed(shard);
+    return allowed - MIN(allowed, shard->bytes);
 }
 
 const struct census_member *shard_find_differing(const struct census_shard *shard,
@@ -106,10 +140,12 @@ static void count_slots(struct census *census)
 {
     const uint16_t *owners = census->input->metadata->owners;
     for (unsigned first = 0, end; first < SLOT_COUNT; first = end) {
-        uint64_t bytes = 0;
+        uint64_t bytes = 0, largest_bytes = 0, cpu_us_per_s = 0;
         unsigned pinned = 0;
         for (end = first; end < SLOT_COUNT && owners[end] == owners[first]; end++) {
             bytes += census_slot_bytes(census, end);
+            largest_bytes = MAX(largest_bytes, census_slot_bytes(census, end));
+            cpu_us_per_s += census_slot_cpu(census, end);
             pinned += slot_set_has(&census->shape->pinned, end);
         }
         if (owners[first] == NO_SHARD) continue;
@@ -117,6 +153,8 @@ static void count_slots(struct census *census)
         shard->slots += end - first;
         if (census->active == NULL) shard->pinned += pinned;
         shard->bytes += bytes;
+        shard->largest_bytes = MAX(shard->largest_bytes, largest_bytes);
+        shard->cpu_us_per_s += cpu_us_per_s;
         if (census->reference == NULL) census->reference = shard->primary;
     }
 }
@@ -202,6 +240,8 @@ void census_init(struct census *census, const struct planner_input *input, struc
     for (size_t i = 0; i < census->shard_count; i++) {
         census->shards[i].entry = &metadata->shards[i];
         census->shards[i].has_loads = true;
+        census->shards[i].is_leaving = metadata->shards[i].mark == MARK_LEAVING;
+        census->has_leaving |= census->shards[i].is_leaving;
         census->has_marks |= metadata->shards[i].mark != MARK_NONE;
     }
     for (size_t i = 0; i < census->member_count; i++) {

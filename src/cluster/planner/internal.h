@@ -2,8 +2,9 @@
  *
  *   planner.c    the order of the rules, and the state that results
  *   primaries.c  spreading the primaries over the hosts
- *   balance.c    evening out memory;  spread.c: zones, hosts and names
- *   shards.c     adding and removing shards;  slots.c: their slots
+ *   balance.c    evening out memory;  traffic.c: CPU time;  spread.c: zones, hosts and names
+ *   shards.c     adding and removing shards
+ *   slots.c      the steps that move slots;  placement.c: where the slots should be
  *   replicas.c   adding and removing replicas; draining
  *   standby.c    which shard of a standby copies which shard of the active cluster
  *   steps.c      writing the plan
@@ -36,10 +37,12 @@ struct census_shard {
     struct census_member *members; /* the head of a linked list of the shard's members */
     struct census_member *primary; /* the shard's primary; NULL unless it is up and serves */
     unsigned slots, pinned;
-    uint64_t bytes;
+    uint64_t bytes, largest_bytes; /* of all its slots, and of one */
     unsigned kept, up;
     unsigned copies; /* how many of the shard's members are up and have its data */
-    unsigned quota;  /* the slots that the shard should own after scaling */
+    uint64_t cpu_us_per_s;
+    uint64_t bytes_max; /* after a placement: with more, it is too full to be at rest */
+    bool is_leaving;    /* it is marked so, or this plan considers that */
     bool is_busy;
     bool has_keys;
     bool has_loads; /* the memory use of all running members is known */
@@ -69,7 +72,7 @@ struct census {
     struct census_shard **matches;
     unsigned size;  /* the wanted number of nodes in each shard */
     unsigned least; /* the fewest nodes per shard that allow a failover and synchronous writes */
-    bool has_marks;
+    bool has_marks, has_leaving;
     bool is_any_busy;
     bool is_changing; /* a change of the cluster is under way, and will end by itself */
     long work_left;   /* how much more work the planner may spend on its superlinear searches */
@@ -90,7 +93,7 @@ static inline bool shard_is_used(const struct census_shard *shard)
 /* Whether the shard counts towards the wanted number of shards. */
 static inline bool shard_stays(const struct census_shard *shard)
 {
-    return shard_is_used(shard) && shard->entry->mark != MARK_LEAVING;
+    return shard_is_used(shard) && !shard->is_leaving;
 }
 
 static inline bool shard_is_free(const struct census_shard *shard)
@@ -124,7 +127,21 @@ static inline bool pinned_databases_differ(const struct census_member *member,
 /* --- census.c --- */
 void census_init(struct census *census, const struct planner_input *input, struct plan *plan);
 void census_fini(struct census *census);
-uint64_t census_slot_bytes(const struct census *census, unsigned slot);
+static inline uint64_t census_slot_bytes(const struct census *census, unsigned slot)
+{
+    const struct slot_load *loads = census->input->slot_loads;
+    return loads != NULL ? (uint64_t)loads[slot].size * SLOT_SIZE_UNIT : 0;
+}
+static inline uint32_t census_slot_cpu(const struct census *census, unsigned slot)
+{
+    return census->input->slot_loads != NULL ? census->input->slot_loads[slot].cpu_us_per_s : 0;
+}
+bool slot_is_pinned(const struct census *census, unsigned slot);
+/* These need the shard's primary and its loads. They return the bytes of slots that would fill its
+ * smallest member; the bytes that it may have after a move; and how many more than now that is. */
+uint64_t shard_capacity(const struct census_shard *shard);
+uint64_t shard_bytes_allowed(const struct census_shard *shard);
+uint64_t shard_room(const struct census_shard *shard);
 /* A member of the shard that is up, and differs from `other` in its pinned databases; or NULL. */
 const struct census_member *shard_find_differing(const struct census_shard *shard,
                                                  const struct census_member *other);
@@ -180,11 +197,16 @@ void replicas_add(struct census *census);
 void replicas_remove(struct census *census);
 
 /* --- slots.c --- */
-/* Returns how many more bytes of data fit on every member of the shard. The members' memory use
- * must be known. */
-uint64_t shard_room(const struct census_shard *shard);
-bool slot_is_movable(const struct census *census, const struct census_shard *shard, unsigned slot);
-enum slots_progress { SLOTS_MOVE, SLOTS_ARE_BLOCKED, SLOTS_ARE_DONE };
+struct placement;
+/* Returns the placement for scaling, which the caller frees. NULL: it needs something that the plan
+ * now names or awaits. */
+struct placement *slots_place(struct census *census);
+/* Whether all slots of the leaving shards have a place. If not, the plan says what is missing. */
+bool slots_fit(struct census *census, const struct placement *placement);
+/* Plans the moves towards a placement for balance that raise no shard above the greatest load. */
+void slots_balance(struct census *census, const struct placement *placement);
+/* SLOTS_ARE_UNKNOWN: commits or reports will soon tell. */
+enum slots_progress { SLOTS_MOVE, SLOTS_ARE_UNKNOWN, SLOTS_ARE_BLOCKED, SLOTS_ARE_DONE };
 enum slots_progress slots_move(struct census *census);
 enum slots_progress slots_follow_active(struct census *census);
 
@@ -192,7 +214,7 @@ enum slots_progress slots_follow_active(struct census *census);
  * let a pause of the planner take effect soon. */
 #define MOVE_BYTES_MAX ((uint64_t)256 << 20)
 
-/* --- shards.c, spread.c, balance.c, primaries.c --- */
+/* --- shards.c, spread.c, balance.c, traffic.c, primaries.c --- */
 void shards_mark(struct census *census);
 void shards_finish(struct census *census, enum slots_progress progress);
 void spread_shards(struct census *census);
@@ -200,6 +222,8 @@ void balance_find_hot_slots(struct census *census);
 /* Why cluster-rebalance does nothing now, as a clause; NULL if nothing is in the way. */
 const char *balance_find_obstacle(const struct census *census);
 void balance_shards(struct census *census);
+/* After a placement for balance, which has no step. */
+void traffic_balance(struct census *census);
 void primaries_spread(struct census *census);
 
 #endif

@@ -1,11 +1,30 @@
 /* The encoding of reports and steps.
  *
  *   report | revision 8 | release 4 | options 4 | flags 1 | has load 1 | [load] |
- *   load   | used 8 | limit 8 | requests 4 | busiest: requests 4, slot 2 | slots | size 4 of each |
+ *   load   | used 8 | limit 8 | unused 10 | slots | size 4 of each | [traffic] |
+ *   traffic | CPU time 4 of each | the largest and the busiest: slot 2, size 1, name |
  *   step   | action 1 | revision 8 | target's revision 8 | target 40 | slots | */
 #include "cluster/planner/messages.h"
 
 #include "cluster/consensus/value.h"
+
+#define UNUSED_SIZE 10 /* Only for 0.6: its rates of requests */
+
+static void put_name(struct buffer *into, const struct slot_name *name)
+{
+    put_number(into, name->slot, 2);
+    put_number(into, name->size, 1);
+    buffer_append(into, bytes_of(name->text, name->size));
+}
+
+static void take_name(struct cursor *cursor, struct slot_name *name)
+{
+    uint16_t slot = (uint16_t)take_number(cursor, 2);
+    size_t size = take_number(cursor, 1);
+    const char *text = take(cursor, size);
+    cursor->failed |= slot >= SLOT_COUNT || size > sizeof(name->text);
+    if (!cursor->failed) *name = slot_name_of(slot, bytes_of(text, size));
+}
 
 void member_report_write(const struct member_report *report, struct buffer *into)
 {
@@ -18,11 +37,14 @@ void member_report_write(const struct member_report *report, struct buffer *into
     ensure(report->sizes.size == (size_t)slot_set_count(&report->slots) * 4);
     put_number(into, report->load.used_bytes, 8);
     put_number(into, report->load.limit_bytes, 8);
-    put_number(into, report->load.requests_per_s, 4);
-    put_number(into, report->load.busiest_requests_per_s, 4);
-    put_number(into, report->load.busiest_slot, 2);
+    buffer_append(into, bytes_of((const char[UNUSED_SIZE]){ 0 }, UNUSED_SIZE));
     put_slots(into, &report->slots);
     buffer_append(into, report->sizes);
+    if (!report->has_traffic) return;
+    ensure(report->times.size == report->sizes.size);
+    buffer_append(into, report->times);
+    put_name(into, &report->load.largest);
+    put_name(into, &report->load.busiest);
 }
 
 enum err member_report_read(struct bytes body, struct member_report *report)
@@ -38,15 +60,18 @@ enum err member_report_read(struct bytes body, struct member_report *report)
     struct member_load *load = &report->load;
     load->used_bytes = take_number(&cursor, 8);
     load->limit_bytes = take_number(&cursor, 8);
-    load->requests_per_s = (uint32_t)take_number(&cursor, 4);
-    load->busiest_requests_per_s = (uint32_t)take_number(&cursor, 4);
-    load->busiest_slot = (uint16_t)take_number(&cursor, 2);
+    (void)take(&cursor, UNUSED_SIZE);
     take_slots(&cursor, &report->slots);
     size_t size = (size_t)slot_set_count(&report->slots) * 4;
     const char *sizes = take(&cursor, size);
-    if (cursor.failed || load->busiest_slot >= SLOT_COUNT) return ERR_MALFORMED;
+    if (cursor.failed) return ERR_MALFORMED;
     if (MAX(load->used_bytes, load->limit_bytes) > LOAD_BYTES_MAX) return ERR_MALFORMED;
     report->sizes = bytes_of(sizes, size);
+    report->has_traffic = cursor.left.size > 0;
+    if (!report->has_traffic) return ERR_NONE;
+    report->times = bytes_of(take(&cursor, size), size);
+    take_name(&cursor, &load->largest);
+    take_name(&cursor, &load->busiest);
     return cursor_end(&cursor);
 }
 

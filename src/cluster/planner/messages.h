@@ -4,6 +4,7 @@
 #define EIR_CLUSTER_PLANNER_MESSAGES_H
 
 #include "cluster/planner/plan.h"
+#include "cluster/planner/slot_name.h"
 
 /* Sizes of slots are counted in units of this many bytes, so that 32 bits reach 256 GB. */
 #define SLOT_SIZE_UNIT 64
@@ -33,19 +34,25 @@ struct member_state {
     uint8_t flags;             /* bits of enum report_flag; unknown bits are ignored */
 };
 
-/* A member's memory and request rates. The fields mean what they mean in struct cluster_load. */
+struct slot_load {
+    uint32_t size; /* in SLOT_SIZE_UNIT */
+    uint32_t cpu_us_per_s;
+};
+
+/* The fields mean what they mean in struct cluster_load. */
 struct member_load {
     uint64_t used_bytes, limit_bytes;
-    uint32_t requests_per_s, busiest_requests_per_s;
-    uint16_t busiest_slot;
+    struct slot_name largest, busiest;
 };
 
 struct member_report {
     struct member_state state;
     bool has_load;
+    bool has_traffic; /* Only for 0.6: it neither sends nor reads `times` and the names */
     struct member_load load;
     struct slot_set slots; /* the slots of a primary; set only if `has_load` */
-    struct bytes sizes;    /* the data size of each of `slots`, in order: 4 bytes each; borrowed */
+    /* Borrowed. The size and the CPU time of each of `slots`, in order: 4 bytes each. */
+    struct bytes sizes, times;
 };
 
 void member_report_write(const struct member_report *report, struct buffer *into);

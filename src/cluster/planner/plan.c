@@ -43,6 +43,7 @@ const char *step_reason_text(const struct plan_step *step)
         [REASON_NAMES] = "the members with the highest names are to be the spares",
         [REASON_SPREAD] = "the shard is being spread over zones and hosts",
         [REASON_BALANCE] = "the source holds more than its share of the memory",
+        [REASON_TRAFFIC] = "the source has more than its share of the traffic",
         [REASON_PRIMARIES] = "the primaries are being spread over the hosts",
         [REASON_STANDBY] = "the active cluster has these slots in another shard",
     };

@@ -7,7 +7,7 @@
 
 #define PLAN_STEPS_MAX 16
 #define PLAN_NOTES_MAX 8
-#define PLAN_TEXT_MAX  200
+#define PLAN_TEXT_MAX  256
 
 /* The cluster's state as the planner reports it. If several states apply, the first one listed here
  * is used. */
@@ -49,6 +49,7 @@ enum step_reason {
     REASON_NAMES,
     REASON_SPREAD,
     REASON_BALANCE,
+    REASON_TRAFFIC,
     REASON_PRIMARIES, /* the primaries are to be spread over the hosts */
     REASON_STANDBY,
     STEP_REASON_COUNT
@@ -83,8 +84,9 @@ struct plan {
     unsigned spares; /* the number of spares that could be used now */
     /* How many more nodes are needed for the wanted numbers of shards and replicas. */
     unsigned missing_nodes;
-    unsigned slots_to_move; /* slots that must move until all filling or leaving shards are done */
-    bool is_rebalancing;    /* rebalancing is on, because most members set cluster-rebalance yes */
+    unsigned slots_to_move;  /* slots that must move until all filling or leaving shards are done */
+    bool is_rebalancing;     /* rebalancing is on, because most members set cluster-rebalance yes */
+    bool has_uneven_traffic; /* a move would relieve a busy shard, if its traffic lasts */
     bool needs_loads; /* the planner needs fresh load reports from members to plan more steps */
     /* Seconds until the planner resumes, or PAUSE_FOR_EVER. Valid only in the state
      * SHAPE_PAUSED. */

@@ -41,15 +41,14 @@ struct planner_member {
 struct planner_input {
     const struct metadata *metadata;
     const struct planner_member *members; /* one entry for each member, in the metadata's order */
-    /* The data sizes of all SLOT_COUNT slots, in SLOT_SIZE_UNIT; NULL if no member has reported its
-     * load. */
-    const uint32_t *slot_sizes;
+    const struct slot_load *slot_loads; /* of all slots; NULL if no member has reported its load */
     bool versions_differ;
     uint32_t pause_left_s;
     /* Where the planner's search for better placements begins. In a large cluster one call does not
      * look at every shard, so this number should differ from call to call. */
     unsigned rotation;
     bool is_calm; /* for a while no shard has changed, and no member has failed or returned */
+    bool has_traffic_lasted; /* for a while all plans had uneven traffic, and no slot has moved */
     /* Deliberate bugs that the simulator must find: see enum cluster_plant. */
     bool TEST_FIELD(first_slots_fill), TEST_FIELD(leaving_changes), TEST_FIELD(ignores_pins);
     bool TEST_FIELD(primaries_swing);

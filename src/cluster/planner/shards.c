@@ -4,7 +4,7 @@
  * A mark records the choice of a shard, so that it is made only once. Without marks a new shard
  * would count as complete after its first slots, and the shard to be emptied would change with
  * every move. */
-#include "cluster/planner/internal.h"
+#include "cluster/planner/placement.h"
 
 static const struct census_member *find_last_primary(const struct census_shard *shard)
 {
@@ -89,38 +89,96 @@ static void grow(struct census *census, unsigned missing)
 
 /* --- shrinking --- */
 
-/* Scores a shard for removal: when the cluster shrinks, the shard with the highest score leaves
- * first. */
-static uint64_t rank_for_leaving(const struct census_shard *shard)
+/* Costs of removal that differ by less than an eighth of this count as equal. */
+#define COST_BYTES_MIN ((uint64_t)16 << 20)
+
+/* Estimates the bytes that move if the shard leaves. A large slot displaces about as much again. */
+static uint64_t cost_of_leaving(const struct census_shard *shard)
 {
-    uint64_t going = 0;
-    MEMBERS_EACH(shard, member) going += member->is_unwanted || !member->is_kept;
-    return (uint64_t)(shard->slots == 0) << 40 | (uint64_t)(shard->primary != NULL) << 39 |
-           going << 16 | (SLOT_COUNT - shard->slots);
+    return shard->bytes + shard->largest_bytes;
 }
 
-static void shrink(struct census *census, unsigned surplus)
+/* Scores a shard for removal: when the cluster shrinks, the shard with the highest score leaves
+ * first. */
+static uint64_t rank_for_leaving(const struct census_shard *shard, uint64_t most_bytes)
 {
-    for (; surplus > 0 && !steps_are_full(census); surplus--) {
+    uint64_t going = 0, eighths = 8 * (most_bytes - cost_of_leaving(shard)) / most_bytes;
+    MEMBERS_EACH(shard, member) going += member->is_unwanted || !member->is_kept;
+    return (uint64_t)(shard->slots == 0) << 40 | (uint64_t)(shard->primary != NULL) << 39 |
+           going << 20 | eighths << 16 | (SLOT_COUNT - shard->slots);
+}
+
+/* Makes so many more shards count as leaving. False: there are too few that may. */
+static bool choose_leaving(struct census *census, unsigned count, bool by_capacity)
+{
+    uint64_t most_bytes = COST_BYTES_MIN;
+    SHARDS_EACH(census, shard) most_bytes = MAX(most_bytes, cost_of_leaving(shard));
+    for (; count > 0; count--) {
         struct census_shard *leaving = NULL;
         uint64_t highest = 0;
-        bool is_any_taken = false;
         SHARDS_EACH(census, shard)
         {
             if (!shard_stays(shard) || shard->pinned > 0 || shard->is_matched) continue;
-            is_any_taken |= shard->is_taken;
-            uint64_t rank = shard->is_taken ? 0 : rank_for_leaving(shard) + 1;
-            if (TEST_HOOK(census->input->leaving_changes) && rank > 0) rank = shard->slots;
+            uint64_t rank = by_capacity ? UINT64_MAX - shard_capacity(shard)
+                                        : rank_for_leaving(shard, most_bytes) + 1;
+            if (TEST_HOOK(census->input->leaving_changes)) rank = shard->slots + 1;
             if (rank <= highest) continue;
             leaving = shard;
             highest = rank;
         }
-        if (leaving == NULL) {
-            plan_wait(census, "every %sshard has pinned slots", is_any_taken ? "other " : "");
-            return;
-        }
-        mark(census, leaving, STEP_REMOVE_SHARD, REASON_SHRINK);
+        if (leaving == NULL) return false;
+        leaving->is_leaving = true;
     }
+    return true;
+}
+
+static bool is_newly_leaving(const struct census_shard *shard)
+{
+    return shard->is_leaving && shard->entry->mark != MARK_LEAVING;
+}
+
+static void forget_leaving(struct census *census)
+{
+    SHARDS_EACH(census, shard) shard->is_leaving = shard->entry->mark == MARK_LEAVING;
+}
+
+/* Whether the slots of the chosen shards fit into the others. If they do not, the smallest shards
+ * are tried in their place, unless the members' names have decided. */
+static bool make_fit(struct census *census, unsigned count)
+{
+    bool has_slots = false, has_unwanted = false;
+    SHARDS_EACH(census, shard) has_slots |= is_newly_leaving(shard) && shard->slots > 0;
+    if (!has_slots || census->active != NULL) return true;
+    for (size_t i = 0; i < census->member_count; i++)
+        has_unwanted |= census->members[i].is_unwanted;
+    struct placement *placement = slots_place(census);
+    if (placement == NULL) return false;
+    if (placement->largest_unplaced < SLOT_COUNT && !has_unwanted) {
+        forget_leaving(census);
+        bool has_chosen = choose_leaving(census, count, true);
+        ensure(has_chosen);
+        memory_free(placement);
+        placement = placement_create(census, PLACE_FOR_SCALING);
+    }
+    bool fits = slots_fit(census, placement);
+    memory_free(placement);
+    census->plan->needs_loads |= !fits;
+    return fits;
+}
+
+/* No shard is marked unless all can go, so a shape that does not fit changes nothing. */
+static void shrink(struct census *census, unsigned surplus)
+{
+    if (!choose_leaving(census, surplus, false)) {
+        plan_wait(census, "too many shards have pinned slots");
+    } else if (make_fit(census, surplus)) {
+        SHARDS_EACH(census, shard)
+        {
+            if (is_newly_leaving(shard) && !steps_are_full(census))
+                mark(census, shard, STEP_REMOVE_SHARD, REASON_SHRINK);
+        }
+    }
+    forget_leaving(census);
 }
 
 /* Deliberate bugs for the simulator to find: the planner acts as if it did not remember which
@@ -175,9 +233,9 @@ static bool is_given_up(const struct census *census, const struct census_shard *
            (shard->primary != NULL && shard->kept < census->least);
 }
 
-/* The planner moves slots only while some shard is marked as filling or leaving. An emptied shard
- * must lose its mark to free its nodes, which could stop the remaining moves. So this function
- * first gets another shard marked. Returns false if no other shard has a mark yet. */
+/* The planner evens out the numbers of slots only while some shard is marked as filling or leaving.
+ * An emptied shard must lose its mark to free its nodes, which could stop the remaining moves. So
+ * this function first gets another shard marked. Returns false if no other shard has a mark yet. */
 static bool pass_mark_on(struct census *census)
 {
     enum step_reason reason = REASON_GROW;
@@ -188,7 +246,7 @@ static bool pass_mark_on(struct census *census)
     }
     SHARDS_EACH(census, shard)
     {
-        if (shard->slots >= shard->quota || shard->is_taken || shard->is_busy) continue;
+        if (!shard_stays(shard) || shard->is_taken || shard->is_busy) continue;
         mark(census, shard, STEP_ADD_SHARD, reason);
         break;
     }
@@ -202,7 +260,8 @@ static bool pass_mark_on(struct census *census)
 void shards_finish(struct census *census, enum slots_progress progress)
 {
     bool needs_mark = progress == SLOTS_MOVE && census->active == NULL;
-    bool may_end = (!needs_mark || pass_mark_on(census)) && !census->is_any_busy;
+    bool may_end = (!needs_mark || pass_mark_on(census)) && !census->is_any_busy &&
+                   progress != SLOTS_ARE_UNKNOWN;
     SHARDS_EACH(census, shard)
     {
         if (shard->entry->mark == MARK_NONE || shard->is_taken || shard->is_busy) continue;

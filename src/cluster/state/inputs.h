@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/test_hooks.h"
 #include "cluster/codec/message.h"
+#include "cluster/planner/slot_name.h"
 #include "cluster/state/effects.h"
 #include "cluster/state/plants.h"
 
@@ -184,9 +185,10 @@ struct cluster_load {
     /* Borrowed: on a primary, SLOT_COUNT estimates of the memory that each slot's keys take. NULL
      * on a replica. Also NULL until the estimates are known; the planner then asks again. */
     const uint64_t *slot_bytes;
-    uint32_t requests_per_s;         /* the recent rate of requests with keys */
-    uint32_t busiest_requests_per_s; /* the request rate of `busiest_slot`; 0: unknown */
-    uint16_t busiest_slot;
+    /* Borrowed: the CPU time that each slot has lately taken, in microseconds per second. NULL:
+     * none has taken any. */
+    const uint32_t *slot_cpu;
+    struct slot_name largest, busiest;
 };
 
 enum cluster_event_type {

@@ -292,30 +292,3 @@ struct bytes engine_slot_busiest_name(const struct engine *engine, uint32_t slot
     memory_free(names);
     return busiest.name;
 }
-
-/* With fewer requests in all, the busiest slot is of no interest. */
-#define REQUESTS_NEEDED 4096
-
-struct request_rates engine_request_rates(const struct engine *engine, time_ms now_ms)
-{
-    float *counts = memory_alloc_zero(SLOT_COUNT * sizeof(*counts));
-    uint16_t busiest = 0;
-    double count = 0;
-    for (size_t i = 0; i < SAMPLED_SECONDS; i++) {
-        const struct sampled_second *second = &engine->batch.samples.seconds[i];
-        for (size_t j = 0; is_recent(second, now_ms) && j < second->count; j++) {
-            const struct slot_sample *sample = &second->samples[j];
-            if (sample->is_measured || sample->slot < 0) continue;
-            count += sample->weight / sample->cost;
-            counts[sample->slot] += sample->weight / sample->cost;
-            if (counts[sample->slot] > counts[busiest]) busiest = (uint16_t)sample->slot;
-        }
-    }
-    struct request_rates rates = { .per_s = (uint32_t)(count / window_s(now_ms)) };
-    if (count >= REQUESTS_NEEDED) {
-        rates.busiest_per_s = (uint32_t)(counts[busiest] / window_s(now_ms));
-        rates.busiest_slot = busiest;
-    }
-    memory_free(counts);
-    return rates;
-}

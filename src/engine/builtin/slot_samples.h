@@ -34,15 +34,6 @@ void engine_visit_samples(const struct engine *engine, time_ms now_ms,
  * Without it, the time of reading and writing is what a typical machine takes. */
 void engine_note_cpu(struct engine *engine, time_ms now_ms, time_us cpu_us);
 
-/* The estimated rates of requests with keys, over the last seconds. */
-struct request_rates {
-    uint32_t per_s;
-    uint32_t busiest_per_s; /* the rate of the busiest slot; 0: too few requests to tell */
-    uint16_t busiest_slot;
-};
-
-struct request_rates engine_request_rates(const struct engine *engine, time_ms now_ms);
-
 /* ---- for the engine ---- */
 
 /* Costs are in half nanoseconds, which is about what one byte of a request or reply takes. */

@@ -15,6 +15,7 @@
 #include "node/core/data.h"
 #include "node/core/state.h"
 #include "node/repl/follow.h"
+#include "search/catalog.h"
 
 /* The share of the machine's memory that counts as available for data. The rest is for buffers and
  * fragmentation. */
@@ -31,6 +32,8 @@
 /* A measurement of the keys' memory may be used in load reports until the next measurement is
  * overdue by this long. */
 #define USABLE_AFTER_REST_MS 60000
+/* So many keys of the largest slot are looked at for its name, and so many elements of each. */
+#define NAME_SAMPLES 32
 
 struct slot_measure {
     uint64_t bytes;
@@ -170,20 +173,71 @@ static uint64_t *estimate_slots(const struct node *node, const struct load_repor
     return bytes;
 }
 
+/* A search index grows and shrinks with its keys, so each slot is charged a part of the indexes. */
+static void add_indexes(const struct node *node, uint64_t *slot_bytes)
+{
+    struct catalog_stats stats;
+    catalog_totals_read(node->catalog, &stats);
+    uint64_t total = 0, live = stats.index.bytes - MIN(stats.index.dead_bytes, stats.index.bytes);
+    for (unsigned slot = 0; live > 0 && slot < SLOT_COUNT; slot++) total += slot_bytes[slot];
+    for (unsigned slot = 0; total > 0 && slot < SLOT_COUNT; slot++)
+        slot_bytes[slot] += (uint64_t)((double)slot_bytes[slot] / (double)total * (double)live);
+}
+
+/* Finds the name that has most of the bytes, by the majority vote of Boyer and Moore. */
+struct name_vote {
+    struct bytes name;
+    size_t lead;
+};
+
+static void vote_for_name(void *context, const struct entry *entry)
+{
+    struct name_vote *vote = context;
+    struct bytes tag = key_hash_tag(entry_key(entry));
+    size_t bytes = entry_memory(entry, NAME_SAMPLES);
+    if (tag.size == 0) tag = entry_key(entry);
+    if (bytes_equal(tag, vote->name)) {
+        vote->lead += bytes;
+    } else if (bytes <= vote->lead) {
+        vote->lead -= bytes;
+    } else {
+        *vote = (struct name_vote){ tag, bytes - vote->lead };
+    }
+}
+
+static void name_slots(const struct node *node, struct cluster_load *load)
+{
+    unsigned largest = 0, busiest = 0;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        if (load->slot_bytes[slot] > load->slot_bytes[largest]) largest = slot;
+        if (load->slot_cpu[slot] > load->slot_cpu[busiest]) busiest = slot;
+    }
+    struct name_vote vote = { BYTES_EMPTY };
+    for (uint32_t db = 0; db < keyspace_database_count(node->keyspace); db++) {
+        /* A pinned database is known by its number, and its keys have no common tag. */
+        if (load->slot_bytes[largest] > 0 && !keyspace_is_pinned(node->keyspace, db))
+            keyspace_visit_slot(node->keyspace, db, largest, NAME_SAMPLES, vote_for_name, &vote);
+    }
+    load->largest = slot_name_of(largest, vote.name);
+    load->busiest = slot_name_of(busiest, engine_slot_busiest_name(node->engine, busiest));
+}
+
 static void answer(struct node *node, struct load_report *report)
 {
     report->answer_due_ms = 0;
     uint64_t *slot_bytes = report->is_known ? estimate_slots(node, report) : NULL;
-    struct request_rates rates = engine_request_rates(node->engine, node->clock.now_ms);
+    uint32_t *slot_cpu = NULL;
     struct cluster_load load = { .used_bytes = load_used_bytes(node),
                                  .limit_bytes = load_limit_bytes(node),
                                  .slot_bytes = slot_bytes };
-    if (!node_is_replica(node)) load.requests_per_s = rates.per_s;
-    if (cluster_slot_owners(node->cluster)[rates.busiest_slot] == 0) {
-        load.busiest_requests_per_s = rates.busiest_per_s;
-        load.busiest_slot = rates.busiest_slot;
+    if (slot_bytes != NULL) {
+        add_indexes(node, slot_bytes);
+        load.slot_cpu = slot_cpu = memory_alloc_zero(SLOT_COUNT * sizeof(*slot_cpu));
+        engine_slot_cpu(node->engine, node->clock.now_ms, slot_cpu);
+        name_slots(node, &load);
     }
     bus_tell_load(node, &load);
+    memory_free(slot_cpu);
     memory_free(slot_bytes);
 }
 

@@ -433,6 +433,48 @@ START_TEST(primaries_never_rest_if_a_difference_of_one_moves_them)
 }
 END_TEST
 
+/* --- uneven data and traffic --- */
+
+START_TEST(a_cluster_with_a_large_tenant_returns_to_the_shards_that_held_it)
+{
+    struct sim *sim = world((struct sim_options){
+        .primaries = 3, .replicas = 1, .spare_members = 2, .rebalances = true });
+    sim->group.keeps_writes = true;
+    load_set_slot_bytes(sim, 7, 7, 7000ull * SLOT_BYTES);
+    for (unsigned i = 0; i < sim_node_count(sim); i++)
+        load_set_limit(sim, sim_node(sim, i), BASE_BYTES + 9500ull * SLOT_BYTES);
+    sim_run(sim, 20000);
+    for (unsigned shards = 4; shards >= 3; shards--) {
+        scale(sim, shards, -1);
+        expect_even_and_still(sim);
+    }
+    finish(sim);
+}
+END_TEST
+
+START_TEST(traffic_moves_slots_only_when_it_has_lasted_and_then_comes_to_rest)
+{
+    struct sim *sim =
+        world((struct sim_options){ .primaries = 3, .replicas = 1, .rebalances = true });
+    sim->group.keeps_writes = true;
+    for (int round = 0; round < 3; round++) {
+        load_add_traffic(sim, 0, 5000, 100000);
+        expect_throughout(sim, sim->shape.slots_moved == 0, 20000);
+        memset(sim->shape.slot_cpu, 0, SLOT_COUNT * sizeof(*sim->shape.slot_cpu));
+        sim_run(sim, 12000);
+    }
+    load_add_traffic(sim, 0, 5000, 100000);
+    sim_run(sim, 150000);
+    uint64_t cpu[3] = { 0 }, steps = sim->shape.steps;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        cpu[sim_owner_of(sim, slot)] += sim->shape.slot_cpu[slot];
+    for (size_t i = 0; i < 3; i++) ck_assert_uint_le(cpu[i], 210000);
+    sim->options.no_writes = true;
+    expect_throughout(sim, sim->shape.steps == steps, SLOT_REST_MS + 100000);
+    finish(sim);
+}
+END_TEST
+
 /* --- one rule each --- */
 
 /* A new shard must get its full share of the slots, even if they hold so much data that this takes
@@ -591,6 +633,8 @@ int main(void)
     tcase_add_test(tcase, primaries_are_spread_when_all_nodes_are_back_and_the_plan_is_not_paused);
     tcase_add_test(tcase, primaries_that_are_spread_stay_where_they_are_whoever_leads);
     tcase_add_test(tcase, primaries_never_rest_if_a_difference_of_one_moves_them);
+    tcase_add_test(tcase, a_cluster_with_a_large_tenant_returns_to_the_shards_that_held_it);
+    tcase_add_test(tcase, traffic_moves_slots_only_when_it_has_lasted_and_then_comes_to_rest);
     tcase_add_loop_test(tcase, with_the_rule_every_invariant_holds, 0, COUNT_OF(rows));
     tcase_add_loop_test(tcase, without_it_the_invariant_is_violated, 0, COUNT_OF(rows));
     return run_stories(tcase, "planner");

@@ -4,20 +4,19 @@
  *   pinned-slots-stay      no export begins with a slot that its source knows to be pinned
  *   rests-while-paused     no step begins at a node that knows of a pause
  *   data-fit               slots and replicas go only where there is memory for them
+ *   lowers-greatest-load   no move for balancing memory raises it
  *   keeps-a-replica        no step takes the last synced replica from a shard with slots
  *   slots-rest             a slot moves for balance at most once in ten minutes
- *   slots-move-once        and for growing or shrinking once, while the goal stays the same
- *   balance-only-if-on     cluster-rebalance
- *   spreads-one-at-a-time  failovers that spread the primaries are more than a node timeout apart
- *   shrinks-only-on-order  a shard is emptied only after the wanted number was lowered */
+ *   slots-move-once        and for growing or shrinking once, while the goal stays the same and all
+ *                          slots and machines are alike. unit/cluster/planner counts bytes
+ * otherwise balance-only-if-on     cluster-rebalance spreads-one-at-a-time  failovers that spread
+ * the primaries are more than a node timeout apart shrinks-only-on-order  a shard is emptied only
+ * after the wanted number was lowered */
 #include "base/event.h"
 #include "cluster/planner/plan.h"
 #include "sim/world.h"
 
 #define FASTEST_CLOCK_PERCENT 106
-/* The maximum age of a node's report on its memory and replication that the planner may still act
- * on. */
-#define REPORT_AGE_US (14000 * MS)
 
 /* --- steps --- */
 
@@ -100,7 +99,12 @@ void check_planned(struct sim *sim, struct sim_node *leader, const struct event 
     bool is_current = leader->group.version >= sim->shape.goal;
     node->shape.step_goal = is_current ? sim->shape.goal : UINT64_MAX;
     struct plan_step balance = { .action = STEP_MOVE_SLOTS, .reason = REASON_BALANCE };
-    node->shape.moves_for_balance = strcmp(event->cause, step_reason_text(&balance)) == 0;
+    struct plan_step traffic = { .action = STEP_MOVE_SLOTS, .reason = REASON_TRAFFIC };
+    bool is_for_memory = strcmp(event->cause, step_reason_text(&balance)) == 0;
+    bool is_for_traffic = strcmp(event->cause, step_reason_text(&traffic)) == 0;
+    COVERAGE_MARK("slots-move-for-traffic", is_for_traffic);
+    node->shape.moves_for_balance = is_for_memory || is_for_traffic;
+    node->shape.moves_for_memory = is_for_memory;
     if (node->shape.moves_for_balance && !sim->options.rebalances)
         sim_fail(sim, "balance-only-if-on", "node %u is told to move slots", node->index);
 }
@@ -120,12 +124,35 @@ static void check_slots_fit(struct sim *sim, const struct metadata *metadata,
     }
 }
 
+static void check_load_falls(struct sim *sim, const struct metadata *metadata,
+                             const struct sim_export *export)
+{
+    for (size_t i = 0; i < metadata->member_count; i++) {
+        const struct sim_node *node = sim_find_node(sim, &metadata->members[i].identity.node);
+        if (node == NULL || !is_well_known(sim, node)) return;
+    }
+    const struct metadata_shard *target = metadata_shard_of(metadata, &export->target);
+    double greatest = 0, after = 0;
+    for (size_t i = 0; i < metadata->shard_count; i++) {
+        double bytes = 0, capacity = (double)load_capacity(sim, metadata, i);
+        for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+            if (metadata->owners[slot] == i) bytes += (double)load_slot_bytes(sim, slot);
+        greatest = MAX(greatest, bytes / capacity);
+        if (target == &metadata->shards[i])
+            after = (bytes + (double)load_set_bytes(sim, &export->slots)) / capacity;
+    }
+    /* The planner knows sizes to 64 bytes. */
+    if (after > greatest * 1.01)
+        sim_fail(sim, "lowers-greatest-load", "a move raises it from %g to %g", greatest, after);
+}
+
 void check_export(struct sim *sim, const struct sim_node *source)
 {
     const struct sim_export *export = &source->shape.export;
     const struct metadata *metadata = metadata_at(source);
     check_not_paused(sim, source);
     check_slots_fit(sim, metadata, export);
+    if (source->shape.moves_for_memory) check_load_falls(sim, metadata, export);
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (slot_set_has(&export->slots, slot) && slot_set_has(&metadata->shape.pinned, slot))
             sim_fail(sim, "pinned-slots-stay", "node %u exports slot %u", source->index, slot);
@@ -143,14 +170,15 @@ static bool is_same_shard(const struct metadata_shard *a, const struct metadata_
     return a == NULL || b == NULL ? a == b : node_id_equal(&a->id, &b->id);
 }
 
-static void check_planned_move(struct sim *sim, unsigned slot, const struct shape_node *source)
+static void check_planned_move(struct sim *sim, unsigned slot, const struct shape_node *source,
+                               bool is_uniform)
 {
     struct shape_world *world = &sim->shape;
     world->slots_moved++;
     if (!source->has_granted_for_balance) {
         if (source->granted_goal != world->goal) return;
         if (slot_set_has(&world->moved, slot) &&
-            !exempt_if(EXEMPT_HINDERED_PLAN, world->was_hindered))
+            !exempt_if(EXEMPT_HINDERED_PLAN, world->was_hindered || !is_uniform))
             sim_fail(sim, "slots-move-once", "slot %u moves again", slot);
         slot_set_add(&world->moved, slot);
         return;
@@ -172,6 +200,7 @@ static void check_slots(struct sim *sim, const struct metadata *before,
 {
     const struct metadata_shard *last_source = NULL;
     const struct sim_node *source = NULL;
+    bool is_uniform = load_is_uniform(sim);
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         const struct metadata_shard *from = owner_in(before, slot);
         if (is_same_shard(from, owner_in(after, slot))) continue;
@@ -179,7 +208,7 @@ static void check_slots(struct sim *sim, const struct metadata *before,
         if (from != NULL && from != last_source) source = sim_find_node(sim, &from->primary.node);
         last_source = from;
         if (from != NULL && source != NULL && slot_set_has(&source->shape.granted, slot))
-            check_planned_move(sim, slot, &source->shape);
+            check_planned_move(sim, slot, &source->shape, is_uniform);
         else
             sim->shape.was_hindered = true;
     }

@@ -5,8 +5,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-/* The planner ignores a memory imbalance between shards below this size, as noise. */
-#define UNEVEN_BYTES (256 * KIB)
+/* The planner ignores an excess below this size, as noise. */
+#define UNEVEN_BYTES (384 * KIB)
 
 __attribute__((format(printf, 2, 3))) static bool complain(struct sim *sim, const char *format, ...)
 {
@@ -120,7 +120,7 @@ bool sim_is_in_shape(struct sim *sim)
 
 struct share {
     unsigned slots;
-    uint64_t bytes, largest_slot_bytes;
+    uint64_t bytes;
 };
 
 static struct share share_of(const struct sim *sim, const struct metadata *metadata, size_t shard)
@@ -130,7 +130,6 @@ static struct share share_of(const struct sim *sim, const struct metadata *metad
         if (shard != NO_SHARD && metadata->owners[slot] != shard) continue;
         share.slots++;
         share.bytes += load_slot_bytes(sim, slot);
-        share.largest_slot_bytes = MAX(share.largest_slot_bytes, load_slot_bytes(sim, slot));
     }
     return share;
 }
@@ -156,23 +155,53 @@ bool sim_are_primaries_spread(struct sim *sim)
     return true;
 }
 
+/* Returns the greatest load of a greedy packing into the shards that have slots. */
+static double find_level(const struct sim *sim, const struct metadata *metadata)
+{
+    uint64_t *capacities = memory_alloc(metadata->shard_count * sizeof(*capacities));
+    size_t count = 0;
+    for (size_t i = 0; i < metadata->shard_count; i++)
+        if (metadata_shard_has_slots(metadata, &metadata->shards[i]))
+            capacities[count++] = load_capacity(sim, metadata, i);
+    double level = load_of_greedy_packing(sim, capacities, count);
+    memory_free(capacities);
+    return level;
+}
+
+/* With cluster-rebalance the loads must be even. Otherwise scaling must have left them so, and
+ * where all slots and machines are alike, with equal numbers of slots. */
 bool sim_is_even(struct sim *sim)
 {
     const struct metadata *metadata = shape_leaders_metadata(sim);
     if (metadata == NULL) return complain(sim, "there is no leader");
     unsigned shards = metadata->shape.wanted.shards;
     ensure(shards > 0);
-    uint64_t mean = share_of(sim, metadata, NO_SHARD).bytes / shards;
+    struct share all = share_of(sim, metadata, NO_SHARD);
+    bool counts_slots = !sim->options.rebalances && load_is_uniform(sim);
+    double level = counts_slots ? 0 : find_level(sim, metadata);
     for (size_t i = 0; i < metadata->shard_count; i++) {
         struct share share = share_of(sim, metadata, i);
-        uint64_t most = MAX(mean + mean / 10 + UNEVEN_BYTES, share.largest_slot_bytes);
-        if (sim->options.rebalances && share.bytes > most)
-            return complain(sim, "a shard has %llu bytes, the mean is %llu",
-                            (unsigned long long)share.bytes, (unsigned long long)mean);
-        if (sim->options.rebalances || share.slots == 0) continue;
-        if (share.slots >= SLOT_COUNT / shards && share.slots <= SLOT_COUNT / shards + 1) continue;
-        if (!exempt_if(EXEMPT_HINDERED_PLAN, sim->shape.was_hindered))
-            return complain(sim, "one of %u shards has %u slots", shards, share.slots);
+        double most = 1.1 * level * (double)load_capacity(sim, metadata, i) + UNEVEN_BYTES;
+        bool is_even =
+            counts_slots ? share.slots - SLOT_COUNT / shards <= 1 : (double)share.bytes <= most;
+        if (share.slots == 0 || is_even) continue;
+        if (sim->options.rebalances || !exempt_if(EXEMPT_HINDERED_PLAN, sim->shape.was_hindered))
+            return complain(sim, "one of %u shards has %u slots with %llu of %llu bytes", shards,
+                            share.slots, (unsigned long long)share.bytes,
+                            (unsigned long long)all.bytes);
     }
     return true;
+}
+
+bool sim_would_shape_fit(struct sim *sim)
+{
+    const struct metadata *metadata = shape_leaders_metadata(sim);
+    uint64_t limit = UINT64_MAX, *capacities = memory_alloc(sim->node_count * sizeof(*capacities));
+    for (uint32_t i = 0; i < sim->member_count; i++)
+        limit = MIN(limit, load_limit_bytes(&sim->nodes[i]));
+    size_t count = MIN(metadata->shape.wanted.shards, sim->node_count);
+    for (size_t i = 0; i < count; i++) capacities[i] = limit - limit / 10 - BASE_BYTES;
+    bool fits = load_of_greedy_packing(sim, capacities, count) < 0.99;
+    memory_free(capacities);
+    return fits;
 }

@@ -83,11 +83,14 @@ void fault_resume_plan(struct sim *sim, const struct fault *fault)
 }
 
 /* Sets the memory use of a range of slots to between 0 and 10 times the default. For a single slot
- * the factor is a thousand times larger. */
+ * the factor is a thousand times larger. Half of the time, that range gets traffic too. */
 void fault_skew(struct sim *sim, const struct fault *fault)
 {
     uint64_t times = (fault->mask >> 32) % 11 * (fault->number == 1 ? 1000 : 1);
     load_set_slot_bytes(sim, first_of(fault), last_of(fault), times * SLOT_BYTES);
+    if (fault->mask >> 48 & 1)
+        load_add_traffic(sim, first_of(fault), last_of(fault),
+                         20000 * (1 + (fault->mask >> 49) % 8));
 }
 
 /* Sets a memory limit that fits between a tenth and all of the slots, at their initial size. */

@@ -2,9 +2,10 @@
  * among the faults.
  *
  *   planner-ends    once everything is healed, the planner runs out of steps, whatever hinders it
+ *   fitting-shape   it does not then lack memory for a shape that a greedy packing fits
  *   reaches-shape   once nothing hinders it, the cluster has the wanted shape
  *   stays-in-shape  and then the planner does nothing
- *   shards-are-even in slots, or with cluster-rebalance in memory
+ *   shards-are-even in slots, or in load
  *   primaries-are-spread over the hosts, with cluster-rebalance */
 #include "sim/shape/faults.h"
 
@@ -173,11 +174,12 @@ static void await(struct sim *sim, sim_condition condition, const char *invarian
         sim_fail(sim, invariant, "not within %d ms: %s", PLAN_MS, sim->complaint);
 }
 
-/* Changes the number of shards once more. Any such change must divide the slots evenly among the
- * shards, whatever has happened before. */
+/* Changes the number of shards once more. Any such change must make the shards even,
+ * whatever has happened before. */
 static void scale_once_more(struct sim *sim, const struct metadata *metadata)
 {
     unsigned shards = metadata->shape.wanted.shards;
+    if (sim->now_us - sim->shape.load_changed_us < REPORT_AGE_US) sim_run(sim, REPORT_AGE_US / MS);
     sim->shape.was_hindered = false;
     sim_scale(sim, sim_leader(sim), shards > 1 ? shards - 1 : 2, -1);
     await(sim, has_reached_shape, "reaches-shape");
@@ -212,6 +214,28 @@ static void expect_stillness(struct sim *sim, time_ms quiet_ms, bool may_balance
     }
 }
 
+static bool lacks_memory_for_slots(struct sim *sim)
+{
+    if (shape_leaders_metadata(sim) == NULL) return false;
+    struct plan *plan = cluster_plan(sim_core(sim, sim_leader(sim)));
+    bool lacks = plan != NULL && strstr(plan->reason, "would not fit: the") != NULL;
+    plan_destroy(plan);
+    return lacks;
+}
+
+/* In half of the histories the machines then differ, but each can hold all slots. */
+static void enlarge_machines(const struct history *history, struct sim *sim)
+{
+    struct slot_set all;
+    memset(&all, 0xff, sizeof(all));
+    uint64_t bytes = BASE_BYTES + load_set_bytes(sim, &all) * 5 / 4 + 8 * MIB;
+    struct prng prng;
+    prng_init(&prng, history->seed * 5 + 3);
+    bool do_differ = prng_chance(&prng, 1, 2);
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        load_set_limit(sim, &sim->nodes[i], do_differ ? bytes * (1 + prng_below(&prng, 3)) : 0);
+}
+
 void shape_history_judge(const struct history *history, struct sim *sim, sim_condition has_settled)
 {
     sim->members_may_change = history->members_may_change;
@@ -221,7 +245,10 @@ void shape_history_judge(const struct history *history, struct sim *sim, sim_con
      * have lost all their nodes or data, which only an operator can repair. */
     if (sim->violation != NULL) return;
     if (exempt_if(EXEMPT_MEMBERS_CHANGE, history->members_may_change)) return;
-    for (uint32_t i = 0; i < sim->node_count; i++) load_set_limit(sim, &sim->nodes[i], 0);
+    COVERAGE_MARK("shape-lacks-memory", lacks_memory_for_slots(sim));
+    if (lacks_memory_for_slots(sim) && sim_would_shape_fit(sim))
+        sim_fail(sim, "fitting-shape", "%s", sim->complaint);
+    enlarge_machines(history, sim);
     await(sim, has_reached_shape, "reaches-shape");
     const struct metadata *metadata = shape_leaders_metadata(sim);
     if (sim->violation != NULL || metadata == NULL) return;

@@ -2,6 +2,9 @@
  * that it believes its shard owns, and of the slots that it imports. */
 #include "sim/world.h"
 
+#include <math.h>
+#include <stdlib.h>
+
 #define PLENTY_BYTES ((uint64_t)1 << 40)
 
 uint64_t load_slot_bytes(const struct sim *sim, unsigned slot)
@@ -34,6 +37,66 @@ void load_set_slot_bytes(struct sim *sim, unsigned first, unsigned last, uint64_
     }
     for (unsigned slot = first; slot <= last; slot++) sim->shape.slot_bytes[slot] = bytes;
     note_change(sim);
+    sim->shape.was_hindered |= sim->shape.has_measured;
+}
+
+bool load_is_uniform(const struct sim *sim)
+{
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        if (sim->nodes[i].shape.limit_bytes != 0) return false;
+    for (unsigned slot = 1; slot < SLOT_COUNT; slot++)
+        if (load_slot_bytes(sim, slot) != load_slot_bytes(sim, 0)) return false;
+    return true;
+}
+
+void load_add_traffic(struct sim *sim, unsigned first, unsigned last, uint32_t us_per_s)
+{
+    ensure(first <= last && last < SLOT_COUNT);
+    if (sim->shape.slot_cpu == NULL)
+        sim->shape.slot_cpu = memory_alloc_zero(SLOT_COUNT * sizeof(uint32_t));
+    for (unsigned rank = 1; rank <= 100; rank++)
+        sim->shape.slot_cpu[first + rank * 7919 % (last - first + 1)] += us_per_s / rank;
+}
+
+static int by_size(const void *a, const void *b)
+{
+    uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
+    return (left < right) - (left > right);
+}
+
+double load_of_greedy_packing(const struct sim *sim, const uint64_t *capacities, size_t count)
+{
+    uint64_t *sizes = memory_alloc(SLOT_COUNT * sizeof(*sizes));
+    double *loads = memory_alloc_zero(count * sizeof(*loads)), greatest = 0;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) sizes[slot] = load_slot_bytes(sim, slot);
+    qsort(sizes, SLOT_COUNT, sizeof(*sizes), by_size);
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        size_t best = 0;
+        double best_load = INFINITY;
+        for (size_t i = 0; i < count; i++) {
+            double load = loads[i] + (double)sizes[slot] / (double)capacities[i];
+            if (load >= best_load) continue;
+            best = i;
+            best_load = load;
+        }
+        loads[best] = best_load;
+        greatest = MAX(greatest, best_load);
+    }
+    memory_free(loads);
+    memory_free(sizes);
+    return greatest;
+}
+
+uint64_t load_capacity(const struct sim *sim, const struct metadata *metadata, size_t shard)
+{
+    uint64_t limit = PLENTY_BYTES;
+    for (size_t i = 0; i < metadata->member_count; i++) {
+        const struct sim_node *node = sim_find_node(sim, &metadata->members[i].identity.node);
+        if (metadata->members[i].shard == shard && node != NULL && node->core != NULL)
+            limit = MIN(limit, load_limit_bytes(node));
+    }
+    ensure(limit > BASE_BYTES);
+    return limit - BASE_BYTES;
 }
 
 void load_set_limit(struct sim *sim, struct sim_node *node, uint64_t bytes)
@@ -69,6 +132,6 @@ struct cluster_load load_measure(struct sim *sim, const struct sim_node *node, u
         slot_bytes[slot] = owners[slot] == 0 ? load_slot_bytes(sim, slot) : 0;
     return (struct cluster_load){ .used_bytes = load_used_bytes(sim, node),
                                   .limit_bytes = load_limit_bytes(node),
-                                  .slot_bytes =
-                                      node->data.follows_ip == NOBODY ? slot_bytes : NULL };
+                                  .slot_bytes = node->data.follows_ip == NOBODY ? slot_bytes : NULL,
+                                  .slot_cpu = sim->shape.slot_cpu };
 }

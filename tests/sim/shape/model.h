@@ -60,6 +60,7 @@ struct shape_node {
      * last move that the planner ordered for this node, and the last move in which this node let
      * the target take the slots. */
     uint64_t step_goal, granted_goal;
+    bool moves_for_memory;  /* the same as the next, but not for traffic */
     bool moves_for_balance; /* the planner's last step for this node moves slots to balance load */
     /* The slots that this node has allowed the target of a still running migration to take over. */
     struct slot_set granted;
@@ -72,7 +73,8 @@ struct shape_world {
     /* The simulated data size of each slot, whichever shard has the slot; owned. NULL: each slot
      * has SLOT_BYTES. */
     uint64_t *slot_bytes;
-    uint64_t exports; /* the number of slot exports ordered so far */
+    uint32_t *slot_cpu; /* owned; the microseconds per second of each slot. NULL: all are idle */
+    uint64_t exports;   /* the number of slot exports ordered so far */
     /* A bit for each slot that the simulation writes to; set once a migration has granted that slot
      * to its target. */
     uint64_t exported;
@@ -99,8 +101,8 @@ struct shape_world {
     uint64_t goal;
     /* The slots that have moved since the planner last got a new goal (see `goal`). */
     struct slot_set moved;
-    /* Pinned slots, memory limits or an operator's slot moves have hindered the planner, so shards
-     * may end up with unequal numbers of slots. */
+    /* Pinned slots, memory limits, slots that change their size or an operator's slot moves have
+     * hindered the planner, so shards may end up uneven. */
     bool was_hindered;
     bool may_shrink;
     bool has_measured; /* some node has measured its load */

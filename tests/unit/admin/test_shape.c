@@ -173,30 +173,3 @@ TEST(the_limit_is_maxmemory_or_most_of_the_machine)
     expect("CONFIG SET maxmemory 900000000\r\n", "+OK");
     ck_assert_uint_eq(load_limit_bytes(shell.node), 900000000);
 }
-
-/* ---- requests ---- */
-
-static struct request_rates rates_of(const char *lines_each_ms)
-{
-    for (int ms = 0; ms < 10000; ms++, shell.now_ms++) {
-        shell_say(&shell, 0, lines_each_ms);
-        shell_heard(&shell, 0);
-    }
-    return engine_request_rates(shell.node->engine, shell.now_ms);
-}
-
-TEST(the_busiest_slot_is_found_in_a_loop_of_requests)
-{
-    struct request_rates rates = rates_of("GET {b}\r\nPING\r\nGET {a}1\r\nGET {a}2\r\n");
-    ck_assert_uint_eq(rates.busiest_slot, SLOT_OF_A);
-    ck_assert_double_eq_tol(rates.per_s, 3000, 300);
-    ck_assert_double_eq_tol(rates.busiest_per_s, 2000, 300);
-
-    rates = rates_of("EVAL return 1 {b}\r\n");
-    ck_assert_uint_eq(rates.busiest_slot, SLOT_OF_B);
-    ck_assert_double_eq_tol(rates.busiest_per_s, 1000, 100);
-
-    rates = engine_request_rates(shell.node->engine, shell.now_ms + 11000);
-    ck_assert_uint_eq(rates.per_s, 0);
-    ck_assert_uint_eq(rates.busiest_per_s, 0);
-}

@@ -23,11 +23,12 @@
 static struct model {
     struct metadata *metadata;
     struct planner_member facts[NODES_MAX]; /* what the planner knows of each node, by its number */
-    uint32_t sizes[SLOT_COUNT];
+    struct slot_load loads[SLOT_COUNT];
     uint64_t version;
     unsigned next_slot, rotation;
-    bool versions_differ, is_calm;
+    bool versions_differ, is_calm, has_traffic_lasted;
     unsigned steps, slots_moved;
+    uint64_t bytes_moved;
     uint8_t moves[SLOT_COUNT]; /* how often each slot has moved */
 } model;
 
@@ -121,14 +122,14 @@ static inline void model_name_all(void)
 
 static inline void model_fill(unsigned first, unsigned end, uint64_t bytes_each)
 {
-    while (first < end) model.sizes[first++] = (uint32_t)(bytes_each / SLOT_SIZE_UNIT);
+    while (first < end) model.loads[first++].size = (uint32_t)(bytes_each / SLOT_SIZE_UNIT);
 }
 
 static inline uint64_t bytes_of_shard(size_t shard)
 {
     uint64_t bytes = 0;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
-        if (model.metadata->owners[slot] == shard) bytes += model.sizes[slot];
+        if (model.metadata->owners[slot] == shard) bytes += model.loads[slot].size;
     return bytes * SLOT_SIZE_UNIT;
 }
 
@@ -148,16 +149,21 @@ static inline struct planner_input model_input(void)
     const struct metadata *metadata = model.metadata;
     memset(bytes, 0, sizeof(bytes));
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
-        if (metadata->owners[slot] != NO_SHARD) bytes[metadata->owners[slot]] += model.sizes[slot];
+        if (metadata->owners[slot] != NO_SHARD)
+            bytes[metadata->owners[slot]] += model.loads[slot].size;
     for (size_t i = 0; i < metadata->member_count; i++) {
         members[i] = model.facts[number_of(&metadata->members[i].identity.node)];
         members[i].has_load = members[i].health == HEALTH_UP;
         members[i].load.used_bytes = bytes[metadata->members[i].shard] * SLOT_SIZE_UNIT;
     }
-    return (struct planner_input){
-        metadata,         members,      model.sizes, model.versions_differ, metadata->shape.pause_s,
-        model.rotation++, model.is_calm
-    };
+    return (struct planner_input){ metadata,
+                                   members,
+                                   model.loads,
+                                   model.versions_differ,
+                                   metadata->shape.pause_s,
+                                   model.rotation++,
+                                   model.is_calm,
+                                   model.has_traffic_lasted };
 }
 
 static inline struct plan *model_plan(void)
@@ -198,6 +204,7 @@ static inline void model_apply(const struct plan_step *step)
         request.target = revision_of(&step->target);
     ck_assert_int_eq(request_apply(model.metadata, &request, &context), REQUEST_APPLIED);
     if (step->action != STEP_MOVE_SLOTS) return;
+    model.bytes_moved += step->bytes;
     model.slots_moved += slot_set_count(&step->slots);
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         model.moves[slot] += slot_set_has(&step->slots, slot);

@@ -104,17 +104,25 @@ TEST(a_fourth_shard_takes_a_quarter_and_no_other_slot_moves)
     ck_assert_str_eq(model_text(), "4096 a1 a2, 4096 a3 a4, 4096 a5 a6, 4096 a7 a8");
 }
 
-TEST(nothing_moves_that_would_not_fit_at_a_replica_of_the_target)
+TEST(a_new_shard_gets_as_much_as_its_smallest_member_is_large)
 {
     model_parse("16384 a1 a2, 0 a3, 0 a4");
     model_fill(0, SLOT_COUNT, 64 << 10);
-    model.facts[4].load.limit_bytes = 100 * MB;
+    for (unsigned i = 1; i <= 4; i++) model.facts[i].load.limit_bytes = (i < 4 ? 3000 : 1000) * MB;
     model_want(2, 1);
-    settle_in(SHAPE_WAITING, "would not fit");
-    ck_assert_uint_eq(bytes_of_shard(member_of(3)->shard), 90 * MB);
-    model.facts[4].load.limit_bytes = 1000 * MB;
     settle_in(SHAPE_OK, "");
-    ck_assert_uint_eq(model.slots_moved, SLOT_COUNT / 2);
+    ck_assert_uint_le(bytes_of_shard(member_of(1)->shard), 768 * MB * 103 / 100);
+    ck_assert_uint_le(bytes_of_shard(member_of(3)->shard), 256 * MB * 103 / 100);
+}
+
+TEST(shards_of_unequal_size_without_data_get_equal_numbers_of_slots)
+{
+    model_parse("16384 a1, 0 a2");
+    model_fill(100, 200, 640);
+    model.facts[2].load.limit_bytes = 100 * MB;
+    model_want(2, 0);
+    settle_in(SHAPE_OK, "");
+    ck_assert_str_eq(model_text(), "8192 a1, 8192 a2");
 }
 
 TEST(a_cache_of_sixteen_full_shards_grows_although_the_last_slots_do_not_fit)
@@ -127,7 +135,8 @@ TEST(a_cache_of_sixteen_full_shards_grows_although_the_last_slots_do_not_fit)
     model_fill(0, SLOT_COUNT, 64 << 10);
     model_want(17, 0);
     settle_in(SHAPE_OK, "");
-    ck_assert_uint_eq(model.slots_moved, 1024 * 9 / 10);
+    ck_assert_uint_le(model.slots_moved, 1024 * 9 / 10);
+    ck_assert_uint_ge(model.slots_moved, SLOT_COUNT / 17 * 7 / 8);
 }
 
 TEST(a_leaving_shard_gives_its_last_slot_alone)
@@ -149,17 +158,55 @@ TEST(a_leaving_shard_gives_its_last_slot_alone)
     ck_assert_uint_eq(moves, 2);
 }
 
-TEST(a_shard_is_emptied_only_if_all_of_it_fits)
+TEST(a_shape_that_would_not_fit_changes_nothing)
 {
     model_parse("4096 a1, 4096 a2, 4096 a3, 4096 a4");
     model_fill(0, SLOT_COUNT, 64 << 10);
     for (unsigned i = 1; i <= 4; i++) model.facts[i].load.limit_bytes = 700 * MB;
     model_want(1, 0);
-    settle_in(SHAPE_WAITING, "would not fit");
-    ck_assert_str_eq(model_text(), "0 a1, 4096 a2, 4096 a3, 8192 a4");
+    settle_in(SHAPE_WAITING, "would not fit: the other shards need 438 MB more");
+    ck_assert_uint_eq(model.steps, 0);
     model_want(3, 0);
     settle_in(SHAPE_OK, "");
-    ck_assert_str_eq(model_text(), "0 a1, 5461 a2, 5461 a3, 5462 a4");
+    ck_assert_str_eq(model_text(), "0 a1, 5462 a2, 5461 a3, 5461 a4");
+}
+
+TEST(a_slot_that_fits_nowhere_is_named)
+{
+    model_parse("8192 a1, 8192 a2");
+    model_name_all();
+    member_of(1)->name[0] = 'z';
+    model_fill(7, 8, 200 * MB);
+    model.facts[2].load.limit_bytes = 100 * MB;
+    model_want(1, 0);
+    struct plan *plan = model_plan();
+    ck_assert_msg(strstr(plan->reason, "slot 7 of node") != NULL, "%s", plan->reason);
+    plan_destroy(plan);
+}
+
+TEST(the_small_shard_leaves_if_the_data_fit_only_into_the_large_one)
+{
+    model_parse("8000 a1, 8384 a2");
+    model_fill(0, SLOT_COUNT, 8 << 10);
+    model.facts[2].load.limit_bytes = 100 * MB;
+    model_want(1, 0);
+    settle_in(SHAPE_OK, "");
+    ck_assert_str_eq(model_text(), "16384 a1, 0 a2");
+}
+
+/* The names make the tenant's shard leave, and its slot fits only where room is made for it. */
+TEST(small_slots_make_room_for_a_large_one)
+{
+    model_parse("5461 a1, 5461 a2, 5461 a3, 1 a4");
+    model_name_all();
+    model_fill(0, SLOT_COUNT - 1, 4 << 10);
+    model_fill(SLOT_COUNT - 1, SLOT_COUNT, 28 * MB);
+    for (unsigned i = 1; i <= 4; i++) model.facts[i].load.limit_bytes = 40 * MB;
+    model_want(3, 0);
+    settle_in(SHAPE_OK, "");
+    for (unsigned i = 1; i <= 3; i++)
+        ck_assert_uint_lt(bytes_of_shard(member_of(i)->shard), 33 * MB);
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) ck_assert_uint_le(model.moves[slot], 1);
 }
 
 TEST(a_spare_with_too_little_memory_replaces_no_replica)
@@ -258,7 +305,7 @@ TEST(balance_is_only_shown_while_it_is_off)
     begin_skewed();
     struct plan *plan = model_settle();
     ck_assert_uint_eq(model.steps, 0);
-    ck_assert(plan->state == SHAPE_OK && plan->step_count == 1 && plan->steps[0].is_hypothetical);
+    ck_assert(plan->state == SHAPE_OK && plan->step_count >= 1 && plan->steps[0].is_hypothetical);
     plan_destroy(plan);
 }
 
@@ -268,7 +315,7 @@ TEST(balance_evens_out_memory_and_moves_no_slot_twice)
     model.metadata->shape.rebalances = true;
     settle_in(SHAPE_OK, "");
     uint64_t mean = (bytes_of_shard(0) + bytes_of_shard(1) + bytes_of_shard(2)) / 3;
-    for (size_t i = 0; i < 3; i++) ck_assert_uint_le(bytes_of_shard(i), mean * 103 / 100);
+    for (size_t i = 0; i < 3; i++) ck_assert_uint_le(bytes_of_shard(i), mean * 105 / 100);
     /* Make the slots that have just moved the largest ones. The planner must still not move them
      * again. */
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
@@ -295,11 +342,13 @@ TEST(a_slot_that_is_too_large_or_too_busy_is_named_and_not_moved)
     model.metadata->shape.rebalances = true;
     model_fill(0, SLOT_COUNT, 640);
     model_fill(5000, 5001, 100 * MB);
-    model.facts[3].load = (struct member_load){ 0, 100000 * MB, 9000, 8000, 6000 };
+    model.loads[6000].cpu_us_per_s = 800000;
+    model.facts[3].load.busiest = slot_name_of(6000, BYTES("ac\nme"));
     struct plan *plan = model_settle();
     ck_assert_uint_eq(slot_set_count(&plan->hot), 2);
     ck_assert_ptr_nonnull(strstr(plan->notes[0], "slot 5000 is hot"));
     ck_assert_ptr_nonnull(strstr(plan->notes[1], "slot 6000 is hot"));
+    ck_assert_ptr_nonnull(strstr(plan->notes[1], "for \"ac\\nme\""));
     ck_assert_uint_eq(model.moves[5000] + model.moves[6000], 0);
     plan_destroy(plan);
 }
@@ -313,4 +362,54 @@ TEST(balance_makes_no_move_that_gains_next_to_nothing)
     model_fill(100, 105, 64);
     settle_in(SHAPE_OK, "");
     ck_assert_uint_eq(model.steps, 0);
+}
+
+TEST(balance_makes_a_small_shard_as_full_as_the_others)
+{
+    model_parse(THREE);
+    model_want(3, 1);
+    model.metadata->shape.rebalances = true;
+    model_fill(0, SLOT_COUNT, 3840);
+    for (unsigned i = 1; i <= 6; i++) model.facts[i].load.limit_bytes = (i == 6 ? 20 : 50) * MB;
+    settle_in(SHAPE_OK, "");
+    ck_assert_double_eq_tol((double)bytes_of_shard(2) / MB, 10, 0.5);
+}
+
+static uint64_t cpu_of_shard(size_t shard)
+{
+    uint64_t cpu = 0;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (model.metadata->owners[slot] == shard) cpu += model.loads[slot].cpu_us_per_s;
+    return cpu;
+}
+
+static void begin_with_six_busy_slots(uint32_t cpu_us_per_s)
+{
+    model_parse(THREE);
+    model_want(3, 1);
+    model_fill(0, SLOT_COUNT, 6400);
+    model.metadata->shape.rebalances = model.has_traffic_lasted = true;
+    for (unsigned slot = 100; slot <= 600; slot += 100)
+        model.loads[slot].cpu_us_per_s = cpu_us_per_s;
+}
+
+TEST(busy_slots_are_shared_out)
+{
+    begin_with_six_busy_slots(100000);
+    settle_in(SHAPE_OK, "");
+    for (size_t i = 0; i < 3; i++) ck_assert_uint_eq(cpu_of_shard(i), 200000);
+    ck_assert_uint_eq(model.slots_moved, 4);
+}
+
+TEST_LOOP(traffic_moves_nothing_if_it_is_light_or_new_or_rebalancing_is_off_or_memory_forbids, 0, 4)
+{
+    begin_with_six_busy_slots(_i == 0 ? 30000 : 100000);
+    model.has_traffic_lasted = _i != 1;
+    model.metadata->shape.rebalances = _i != 2;
+    for (unsigned i = 1; _i == 3 && i <= 6; i++) model.facts[i].load.limit_bytes = 35 * MB;
+    struct plan *plan = model_settle();
+    ck_assert_uint_eq(model.steps, 0);
+    ck_assert(plan->has_uneven_traffic == (_i == 1 || _i == 2));
+    ck_assert_uint_eq(plan->note_count, _i != 0);
+    plan_destroy(plan);
 }

@@ -75,6 +75,8 @@ TEST_LOOP(a_replica_that_should_not_be_a_primary_is_passed_over, 0, 4)
     model_parse(CROWDED);
     want_rebalancing(1);
     model_fill(0, SLOT_COUNT, 6400);
+    /* Balance would move the slots away from a small replica. */
+    slot_set_fill(&model.metadata->shape.pinned, 0, SLOT_COUNT, true);
     switch (_i) {
     case 0: model.facts[2].refuses_failover = true; break;
     case 1: model.facts[2].has_disk_alarm = true; break;

@@ -1,0 +1,96 @@
+"""Tests the planner on uneven data, machines and traffic. With QUIET_S=660 the last test also sees
+that nothing moves when the slots' ten minutes of rest have ended."""
+import concurrent.futures
+import os
+import random
+import threading
+import time
+
+import eirtest
+from eirtest import wait_until
+from planner import Data, PlannerCase, exports, order, plan, slots_by_node, wait_plan
+
+MIB = 2**20
+
+
+def used(node):
+    return int(node.client().info("memory")["used_memory"])
+
+
+class Memory(PlannerCase):
+    def test_a_small_shard_gets_less_and_one_that_would_not_fit_stays(self):
+        cluster = self.form(3, 1)
+        data, asked = Data(cluster).write(8000), cluster.nodes[0]
+        for node, limit in zip(cluster.nodes, (20, 40, 40)):
+            node.call("CONFIG", "SET", "maxmemory", limit * MIB, "cluster-rebalance", "yes")
+        wait_until(lambda: len(slots_by_node(cluster)[asked]) < 3500, 30, "slots leave")
+        wait_plan(asked, state="ok", steps=[])
+        moves = exports(cluster)
+        order(asked, "SCALE", "SHARDS", 1)
+        wait_plan(asked, state="waiting", reason=lambda reason: "would not fit" in reason)
+        self.assertEqual(exports(cluster), moves)
+        order(asked, "SCALE", "SHARDS", 2)
+        self.expect_shape(cluster, 2, 0)
+        data.check()
+
+    def test_the_slot_of_a_large_tenant_gets_room_and_is_named(self):
+        cluster = self.form(3, 1, maxmemory=40 * MIB)
+        data, asked = Data(cluster).write(3000), cluster.nodes[0]
+        tenant = cluster.primary_of(asked.call("CLUSTER", "KEYSLOT", "acme"))
+        tenant.client().pipeline([("SET", "{acme}:%d" % i, "v" * 9000) for i in range(2400)])
+        wait_plan(asked, notes=lambda notes: 'for "acme"' in str(notes))
+        order(asked, "SCALE", "SHARDS", 2)
+        self.expect_shape(cluster, 2, 0)
+        self.assertLess(max(map(used, cluster.primaries())), 32 * MIB)
+        key_count = sum(node.call("DBSIZE") for node in cluster.nodes)
+        self.assertEqual(key_count, 2400 + len(data.values))
+        data.check()
+
+
+@eirtest.long
+class Traffic(PlannerCase):
+    def ask_by_zipf(self, cluster, keys, is_over):
+        client = eirtest.ClusterClient([node.port for node in cluster.nodes], timeout=5.0)
+        chance, weights = random.Random(1), [1 / rank for rank in range(2, len(keys) + 2)]
+        while not is_over.is_set():
+            client.call("LPOS", chance.choices(keys, weights)[0], "absent", seconds=30)
+
+    def is_even(self, cluster, slots):
+        shares = [sum(1 / rank for rank, slot in enumerate(slots, 2) if slot in owned)
+                  for owned in slots_by_node(cluster).values()]
+        return max(shares) < 1.5 * sum(shares) / len(shares)
+
+    @eirtest.quiet
+    def test_zipf_traffic_is_evened_out_under_writes_and_then_nothing_moves(self):
+        cluster = self.form(3, 1, cluster_rebalance="yes")
+        data, slots = Data(cluster).write(20000), range(1, 4000, 80)
+        keys = [eirtest.key_in_slot(slot) for slot in slots]
+        cluster.primary_of(0).client().pipeline([("RPUSH", key, *range(30000)) for key in keys])
+        is_over = threading.Event()
+        with eirtest.Writer(cluster) as writer, concurrent.futures.ThreadPoolExecutor() as pool:
+            readers = [pool.submit(self.ask_by_zipf, cluster, keys, is_over) for _ in range(3)]
+            try:
+                wait_until(lambda: self.is_even(cluster, slots), 150, "the traffic is even")
+                # The planner looks again after each half minute.
+                self.wait_for_rest(cluster, 50, may_move=True)
+                self.wait_for_rest(cluster, int(os.environ.get("QUIET_S", 0)), may_move=False)
+            finally:
+                is_over.set()
+            for reader in readers:
+                reader.result()
+        self.assertTrue(self.is_even(cluster, slots))
+        self.assertEqual(writer.lost(cluster), {})
+        data.check()
+
+    def wait_for_rest(self, cluster, quiet_s, may_move):
+        moves, began = exports(cluster), time.monotonic()
+        since = began
+        while time.monotonic() < since + quiet_s:
+            time.sleep(1)
+            if exports(cluster) != moves:
+                self.assertTrue(may_move and since < began + 3 * quiet_s, plan(cluster.nodes[0]))
+                moves, since = exports(cluster), time.monotonic()
+
+
+if __name__ == "__main__":
+    eirtest.main()
