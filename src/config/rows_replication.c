@@ -135,10 +135,12 @@ static const struct config_row rows[] = {
     { .name = "repl-spill-limit", .kind = &config_memory, CONFIG_FIELD(repl_spill_limit_bytes),
       .preset = "8589934592", .max = INT64_MAX, .flags = CONFIG_OURS,
       .area = CONFIG_AREA_REPLICATION,
-      .text = "Bytes of a full sync that may be buffered in a temporary file for slow replicas; 0 "
-              "never uses the disk.",
-      .more = "Beyond it, or if the file cannot be written, the sync slows to the slowest replica "
-              "and up to 1 GB is buffered in memory. Beyond that, the sync fails and starts again.",
+      .text = "Bytes that may wait in temporary files for all full syncs, slot migrations and "
+              "backups of this node together; 0 never uses the disk.",
+      .more = "The files hold what a receiver has not read of its snapshot, and the writes since. "
+              "They take at most half of the free disk space. Without them, a snapshot slows to "
+              "its slowest receiver and buffers up to 1 GB in memory, and the writes are subject "
+              "to the client-output-buffer-limit of replicas. Beyond that, the transfer fails.",
       .shown = "8gb" },
     { .name = "repl-compression", .kind = &config_enum, CONFIG_FIELD(repl_compression),
       .preset = "no", .words = compression_words, .area = CONFIG_AREA_REPLICATION,

@@ -146,6 +146,7 @@ static const struct service *const services[] = {
     &backup_download_service,
     &backup_last_service,
     &snapshot_jobs_service, /* gives those that have just started their first slice */
+    &spill_service,         /* after replication and migration, which fill and close its queues */
     &graph_cache_file_service, /* before search, whose graphs it holds */
     &search_service,        /* after all that write keys or change the role */
     &search_cursors_service,

@@ -43,6 +43,9 @@
  * long. That is enough for a failed process to come back, unless it needs help from an orchestrator
  * such as Kubernetes. */
 #define LOST_MS 60000
+/* A replica that lacks more of its primary's stream than this is not ready. It is the default soft
+ * client-output-buffer-limit, so only a replica after a full sync stays that far behind. */
+#define LAG_BYTES_MAX (64 * MIB)
 
 static const char why_no_data[] = "the replica has not finished its sync with the primary";
 static const char why_no_member[] = "the node is not a member of the cluster yet";
@@ -139,16 +142,20 @@ static const char *why_not_replicating(struct node *node, const struct replica_v
 {
     ptrdiff_t primary = cluster_peer_primary(node->cluster, 0);
     if (primary < 0) return NULL;
+    struct cluster_peer_view peer;
+    cluster_peer_view(node->cluster, (size_t)primary, &peer);
+    bool has_failed = peer.flags & (NODE_PFAIL | NODE_FAIL);
     if (replica->state == REPLICA_CONNECTED) {
+        uint64_t offset = (uint64_t)backlog_lineage(node->backlog)->offset;
+        if (!has_failed && peer.offset > offset + LAG_BYTES_MAX)
+            return "the replica is catching up with its primary";
         /* A replica is not ready while it writes its AOF's base file. Its primary may be stopped
          * next, and after the failover clients' writes would have to wait for that file. */
         bool is_writing_base = node->aof->state == AOF_NEEDS_BASE && node->aof->is_relied_on &&
                                node->aof->failure == NULL;
         return is_writing_base ? "the replica is rewriting its AOF after a sync" : NULL;
     }
-    uint16_t flags = cluster_peer_flags(node->cluster, (size_t)primary);
-    if (flags & (NODE_PFAIL | NODE_FAIL)) return NULL;
-    return why_not_synced(node, replica);
+    return has_failed ? NULL : why_not_synced(node, replica);
 }
 
 /* A replica is not ready until it is in the in-sync set, because a node of that set may be stopped

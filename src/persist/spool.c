@@ -1,33 +1,88 @@
-/* The spool, which buffers a byte stream in memory and in a file for replicas that read at
- * different speeds. A full or read-only disk must not make it fail, because that is when a replica
- * is needed most. It then keeps the bytes in memory, up to its limit. */
+/* The spool, which buffers a byte stream in memory and in files for replicas that read at different
+ * speeds. A full or read-only disk must not make it fail, because that is when a replica is needed
+ * most. It then keeps the bytes in memory, up to its limit.
+ *
+ * A file is freed only as a whole. With a single file, a reader that is a tenth faster than the
+ * writer would need room for ten times its lag. So a new file begins when the last one has a
+ * quarter of the bytes on disk, which makes about twenty files for 8 GB. */
 #include "persist/spool.h"
 
 #include "base/ensure.h"
 #include "base/memory.h"
 
-static uint64_t in_file(const struct spool *spool)
+#define FILE_SHARE      4
+#define FILE_WRITES_MIN 8 /* a file takes at least this many writes of the usual size */
+
+struct spool_file {
+    struct list_link link;
+    struct file *file;   /* owned */
+    uint64_t start, end; /* the positions of its bytes in the stream */
+};
+
+static uint64_t in_files(const struct spool *spool)
 {
     return spool->memory_start - spool->file_start;
 }
 
-static enum err file_begin(struct spool *spool)
+static enum err file_add(struct spool *spool)
 {
     const struct spool_options *options = &spool->options;
-    enum err err = disk_open(options->disk, options->name, DISK_CREATE, &spool->file);
-    return err ? err : disk_remove(options->disk, options->name);
+    struct file *file = NULL;
+    enum err err = disk_open(options->disk, options->name, DISK_CREATE, &file);
+    if (err) return err;
+    err = disk_remove(options->disk, options->name);
+    if (err) {
+        file_close(file);
+        return err;
+    }
+    struct spool_file *added = memory_alloc(sizeof(*added));
+    *added = (struct spool_file){ .file = file,
+                                  .start = spool->memory_start,
+                                  .end = spool->memory_start };
+    list_append(&spool->files, &added->link);
+    return ERR_NONE;
 }
 
-/* Moves the spool's bytes from memory to its file. A failed write may leave partial data in the
+static void file_free(struct spool *spool, struct spool_file *file)
+{
+    ensure(*spool->options.disk_used >= file->end - file->start);
+    *spool->options.disk_used -= file->end - file->start;
+    spool->file_start = file->end;
+    file_close(file->file);
+    list_remove(&file->link);
+    memory_free(file);
+}
+
+static struct spool_file *last_file(const struct spool *spool)
+{
+    ensure(!list_is_empty(&spool->files));
+    return CONTAINER_OF(spool->files.head.previous, struct spool_file, link);
+}
+
+static bool needs_new_file(const struct spool *spool)
+{
+    if (list_is_empty(&spool->files)) return true;
+    uint64_t size = last_file(spool)->end - last_file(spool)->start;
+    return size >= MAX(in_files(spool) / FILE_SHARE, FILE_WRITES_MIN * spool->options.memory_usual);
+}
+
+/* Moves the spool's bytes from memory to a file. A failed write may leave partial data in the
  * file. That is harmless: they are never read, and the file is not appended to again. */
 static enum err spill(struct spool *spool)
 {
-    if (in_file(spool) + spool->memory.size > spool->options.file_max) return ERR_TOO_LARGE;
-    enum err err = spool->file == NULL ? file_begin(spool) : ERR_NONE;
-    if (!err) err = file_append(spool->file, buffer_bytes(&spool->memory));
+    const struct spool_options *options = &spool->options;
+    uint64_t size = spool->memory.size, used = *options->disk_used + size;
+    if (used > options->disk_max) return ERR_TOO_LARGE;
+    /* Spools leave as much room as they take, because a full disk stops the AOF, and so writes. */
+    if (used + size > disk_room(options->disk, ".").free) return ERR_NO_SPACE;
+    enum err err = needs_new_file(spool) ? file_add(spool) : ERR_NONE;
+    /* Without a new file, as at the limit of descriptors, the last one grows. */
+    if (list_is_empty(&spool->files)) return err;
+    err = file_append(last_file(spool)->file, buffer_bytes(&spool->memory));
     if (err) return err;
-    spool->spilled += spool->memory.size;
-    spool->memory_start = spool->end;
+    *options->disk_used = used;
+    spool->spilled += size;
+    last_file(spool)->end = spool->memory_start = spool->end;
     buffer_clear(&spool->memory);
     return ERR_NONE;
 }
@@ -53,12 +108,12 @@ static enum err spool_write(struct sink *sink, struct bytes bytes)
 void spool_init(struct spool *spool, const struct spool_options *options)
 {
     *spool = (struct spool){ .sink = { .write = spool_write }, .options = *options };
+    list_init(&spool->files);
 }
 
 void spool_fini(struct spool *spool)
 {
-    file_close(spool->file);
-    spool->file = NULL;
+    LIST_EACH(&spool->files, struct spool_file, file, link) file_free(spool, file);
     buffer_fini(&spool->memory);
     memory_waits_now(MEMORY_SNAPSHOTS, &spool->memory_reported, 0);
 }
@@ -73,10 +128,12 @@ enum err spool_read(struct spool *spool, uint64_t at, size_t size, struct buffer
         buffer_append(into, bytes_of(data, MIN(size, spool->end - at)));
         return ERR_NONE;
     }
-    size = MIN(size, spool->memory_start - at);
+    const struct spool_file *file = LIST_FIRST(&spool->files, struct spool_file, link);
+    while (file->end <= at) file = CONTAINER_OF(file->link.next, struct spool_file, link);
+    size = MIN(size, file->end - at);
     size_t got = 0;
     char *room = buffer_reserve(into, size);
-    enum err err = file_read(spool->file, at - spool->file_start, room, size, &got);
+    enum err err = file_read(file->file, at - file->start, room, size, &got);
     into->size += got;
     return !err && got == 0 ? ERR_TRUNCATED : err;
 }
@@ -84,12 +141,14 @@ enum err spool_read(struct spool *spool, uint64_t at, size_t size, struct buffer
 void spool_release(struct spool *spool, uint64_t at)
 {
     ensure(at <= spool->end);
+    /* If writing had failed, allow another try once all files are read, unless the disk accepted no
+     * data at all. */
+    if (at >= spool->memory_start && in_files(spool) > 0) spool->refusal = ERR_NONE;
+    LIST_EACH(&spool->files, struct spool_file, file, link)
+    {
+        if (file->end <= at) file_free(spool, file);
+    }
     if (at < spool->memory_start) return;
-    /* The spool's file has been read to its end. If writing to it had failed, allow another try
-     * with a new file, unless the old file accepted no data at all. */
-    if (in_file(spool) > 0) spool->refusal = ERR_NONE;
-    file_close(spool->file);
-    spool->file = NULL;
     size_t taken = at - spool->memory_start;
     /* Drop the bytes already read only when they fill half the buffer, so that each byte is moved
      * once on average. */

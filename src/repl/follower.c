@@ -109,10 +109,16 @@ static enum err write_packed(struct sink *sink, struct bytes bytes)
     return ERR_NONE;
 }
 
+static struct sink *stream_sink(struct follower *follower)
+{
+    follower->packed.write = write_packed;
+    return follower->packer != NULL ? follower->packer : &follower->packed;
+}
+
 void follower_write_uncounted(struct follower *follower, struct bytes bytes)
 {
-    enum err err = follower->packer != NULL ? follower->packer->write(follower->packer, bytes)
-                                            : write_packed(&follower->packed, bytes);
+    struct sink *sink = stream_sink(follower);
+    enum err err = sink->write(sink, bytes);
     ensure(!err);
 }
 
@@ -124,10 +130,12 @@ void follower_begin_packing(struct follower *follower)
     follower->packer = packer_create(PACKED_STREAM, CODEC_LZ4, &follower->packed);
 }
 
-bool follower_has_more_to_pack(const struct primary *primary, const struct follower *follower)
+bool follower_can_take_more(const struct primary *primary, const struct follower *follower)
 {
-    return follower->packer != NULL && follower_is_fed(follower) &&
-           follower->cursor.offset < backlog_lineage(primary->backlog)->offset;
+    if (!follower_is_fed(follower)) return false;
+    if (catch_up_holds_stream(primary, follower)) return catch_up_can_drain(primary, follower);
+    bool is_paced = follower->packer != NULL || follower->catch_up.may_spill;
+    return is_paced && follower->cursor.offset < backlog_lineage(primary->backlog)->offset;
 }
 
 /* All that is new since the last turn and a share of the old, so that no load outruns it. */
@@ -162,7 +170,10 @@ void follower_hand_out(struct primary *primary, struct follower *follower,
     ensure(follower_is_fed(follower));
     if (follower_is_blocked(primary, follower)) return; /* the next flush drops it */
     uint64_t before = follower->given;
-    if (follower->packer != NULL) {
+    if (catch_up_holds_stream(primary, follower)) {
+        catch_up_fill(primary, follower);
+        catch_up_drain(primary, follower, stream_sink(follower));
+    } else if (follower->packer != NULL) {
         hand_out_packed(primary, follower);
     } else {
         int64_t size = backlog_lineage(primary->backlog)->offset - follower->cursor.offset;
@@ -175,7 +186,7 @@ void follower_hand_out(struct primary *primary, struct follower *follower,
 
 uint64_t follower_pending(const struct primary *primary, const struct follower *follower)
 {
-    uint64_t pending = follower->output->size;
+    uint64_t pending = follower->output->size + catch_up_pending(follower);
     if (follower->cursor.block != NULL) {
         int64_t offset = backlog_lineage(primary->backlog)->offset;
         ensure(offset >= follower->cursor.offset);
@@ -202,6 +213,7 @@ void follower_drop(struct primary *primary, struct follower *follower, bool is_a
     primary->follower_count--;
     primary->standby_count -= follower_is_standby(follower);
     backlog_cursor_clear(primary->backlog, &follower->cursor);
+    catch_up_end(follower);
 
     struct repl_effect *close = repl_effect_add(effects, REPL_CLOSE);
     close->link = follower->link;
@@ -238,9 +250,10 @@ void follower_look(const struct follower *follower, time_ms now_ms, struct follo
     ensure(follower->magic == FOLLOWER_MAGIC);
     /* Tools that only read, by SYNC or for one snapshot, are no copies. */
     bool is_copy = follower->capabilities & CAPABILITY_PSYNC2 && !follower->is_rdb_only;
+    bool is_catching_up = follower->state == FOLLOWER_ONLINE && !follower_is_online(follower);
     *view = (struct follower_view){
         .link = follower->link,
-        .state = follower->state,
+        .state = is_catching_up ? FOLLOWER_SENDING : follower->state,
         .ip = follower->ip,
         .port = follower->port,
         .offset = MAX(follower->acked_offset, 0),

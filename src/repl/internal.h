@@ -68,6 +68,14 @@ struct snapshot_job {
     bool is_size_known;
 };
 
+/* See catch_up.c. All zero for a follower that is not in a full sync. */
+struct catch_up {
+    bool may_spill;
+    bool has_spilled;          /* it has had a queue, and has not caught up since */
+    struct spill_queue *queue; /* borrowed; the bytes before the cursor that it has yet to get */
+    int64_t drained_offset;    /* where the stream ended when the queue was closed */
+};
+
 struct follower {
     uint32_t magic;
     uint64_t link;
@@ -98,6 +106,7 @@ struct follower {
     char told_id[REPL_ID_SIZE]; /* with CONTINUE or FULLRESYNC; zeros before, and after SYNC */
     struct snapshot_job job;
     struct backlog_cursor cursor;
+    struct catch_up catch_up;
     int64_t acked_offset;   /* -1 from the start of a snapshot until the next ACK */
     int64_t durable_offset; /* FACK; -1: not told */
     int64_t safe_offset;    /* see struct follower_view */
@@ -107,7 +116,7 @@ struct follower {
 
     /* a compressed stream: chosen once, since a connection cannot change its form */
     struct sink *packer; /* owned; NULL: the stream goes out as it is */
-    struct sink packed;  /* where that writes to: the output */
+    struct sink packed;  /* where that, or a plain stream, writes to: the output */
 
     /* does it still read? */
     uint64_t given; /* bytes put into its output by us */
@@ -119,6 +128,12 @@ struct follower {
 static inline bool follower_is_standby(const struct follower *follower)
 {
     return follower->capabilities & CAPABILITY_IS_STANDBY;
+}
+
+/* Whether it counts as a replica that has the stream: see catch_up.c. */
+static inline bool follower_is_online(const struct follower *follower)
+{
+    return follower->state == FOLLOWER_ONLINE && !follower->catch_up.has_spilled;
 }
 
 static inline bool follower_says_eir(const struct follower *follower)
@@ -138,6 +153,7 @@ struct primary {
     struct primary_facts facts;
     struct backlog *backlog; /* borrowed */
     uint64_t generation;     /* of the backlog, when we last looked */
+    struct spill_queues *spill_queues; /* borrowed; NULL: nothing is spilled */
     struct prng prng;
     struct list followers; /* replicas only */
     unsigned follower_count;
@@ -154,6 +170,12 @@ struct primary {
     time_ms alone_since_ms; /* no replicas since; -1: there are some, or never were */
     struct primary_counts counts;
 };
+
+/* A limit below the backlog's size would forbid what the backlog holds anyway. 0: none. */
+static inline uint64_t primary_limit(const struct primary *primary, uint64_t limit)
+{
+    return limit == 0 ? 0 : MAX(limit, backlog_size_max(primary->backlog));
+}
 
 /* ---- primary.c ---- */
 
@@ -176,7 +198,7 @@ bool follower_takes_packed(const struct primary *primary, const struct follower 
 /* Its stream will be compressed. */
 void follower_begin_packing(struct follower *follower);
 /* follower_hand_out has left work for the next turn. */
-bool follower_has_more_to_pack(const struct primary *primary, const struct follower *follower);
+bool follower_can_take_more(const struct primary *primary, const struct follower *follower);
 /* What the stream got since; SEND when there was anything. */
 void follower_hand_out(struct primary *primary, struct follower *follower,
                        struct repl_effects *effects);
@@ -186,13 +208,32 @@ bool follower_is_older(const struct follower *follower);
 bool follower_is_blocked(const struct primary *primary, const struct follower *follower);
 /* May have the stream now. */
 bool follower_is_fed(const struct follower *follower);
-/* Bytes that we keep because it has not taken them. */
+/* Bytes that we keep because it has not taken them, except those that wait on a working disk. */
 uint64_t follower_pending(const struct primary *primary, const struct follower *follower);
 /* Nobody wants its snapshot any more, if it has one. */
 void follower_stop_job(struct follower *follower, struct repl_effects *effects);
 /* No longer a replica: out of the list, its connection closes. */
 void follower_drop(struct primary *primary, struct follower *follower, bool is_after_send,
                    struct repl_effects *effects);
+
+/* ---- catch_up.c ---- */
+
+/* Its snapshot begins, and its cursor is set. */
+void catch_up_begin(const struct primary *primary, struct follower *follower);
+void catch_up_end(struct follower *follower);
+/* Whether the bytes behind its cursor must not go straight to its output. */
+bool catch_up_holds_stream(const struct primary *primary, const struct follower *follower);
+/* Moves those bytes to its queue, if it has one or needs one now. */
+void catch_up_fill(struct primary *primary, struct follower *follower);
+bool catch_up_can_drain(const struct primary *primary, const struct follower *follower);
+/* Moves a turn's share from its queue to the sink that fills its output. It must be fed. */
+void catch_up_drain(struct primary *primary, struct follower *follower, struct sink *to);
+void catch_up_on_ack(struct follower *follower, struct repl_effects *effects);
+/* The bytes of its queue that count against its output limit. */
+uint64_t catch_up_pending(const struct follower *follower);
+bool catch_up_is_lost(const struct follower *follower);
+/* Says why its queue is lost or over its limit. */
+void catch_up_report_failure(const struct follower *follower, struct repl_effects *effects);
 
 /* ---- older_replicas.c ---- */
 

@@ -2,6 +2,7 @@ repl_lib = static_library('eir_repl',
   files(
     'attempt_log.c',
     'backlog.c',
+    'catch_up.c',
     'effects.c',
     'follower.c',
     'older_replicas.c',

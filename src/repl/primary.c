@@ -48,6 +48,11 @@ void primary_set_facts(struct primary *primary, const struct primary_facts *fact
     primary->facts = *facts;
 }
 
+void primary_allow_spilling(struct primary *primary, struct spill_queues *queues)
+{
+    primary->spill_queues = queues;
+}
+
 /* What is due after any change of the set of followers. */
 static void followers_changed(struct primary *primary, time_ms now_ms)
 {
@@ -85,6 +90,7 @@ void primary_follower_destroy(struct primary *primary, struct follower *follower
         primary->follower_count--;
         primary->standby_count -= follower_is_standby(follower);
         backlog_cursor_clear(primary->backlog, &follower->cursor);
+        catch_up_end(follower);
         follower_stop_job(follower, effects);
         followers_changed(primary, now_ms);
         repl_effect_add(effects, REPL_CHANGED);
@@ -256,18 +262,28 @@ enum psync_result primary_sync(struct primary *primary, struct follower *followe
 
 /* ---- the stream ---- */
 
-/* Its output with what it will get, past what this limit allows. A limit below the backlog's size
- * would forbid what the backlog holds anyway. */
+/* Its output with what it will get, past what this limit allows. */
 static bool is_over(const struct primary *primary, const struct follower *follower, uint64_t limit)
 {
-    if (limit == 0) return false;
-    return follower_pending(primary, follower) > MAX(limit, backlog_size_max(primary->backlog));
+    return limit > 0 && follower_pending(primary, follower) > primary_limit(primary, limit);
 }
 
 static void dismiss(struct primary *primary, struct follower *follower, const char *why,
                     struct repl_effects *effects)
 {
     repl_emit(effects, EVENT_REPLICA_DROPPED, .node = event_follower(follower), .cause = why);
+    follower_drop(primary, follower, false, effects);
+}
+
+/* For a follower that is over an output limit. If it has a spill queue, the disk is the cause. */
+static void dismiss_as_behind(struct primary *primary, struct follower *follower, const char *why,
+                              struct repl_effects *effects)
+{
+    if (follower->catch_up.queue == NULL) {
+        dismiss(primary, follower, why, effects);
+        return;
+    }
+    catch_up_report_failure(follower, effects);
     follower_drop(primary, follower, false, effects);
 }
 
@@ -298,18 +314,25 @@ static void flush(struct primary *primary, time_ms now_ms, struct repl_effects *
     older_replicas_review(primary, now_ms, effects);
     LIST_EACH(&primary->followers, struct follower, follower, in_followers)
     {
-        if (follower_is_fed(follower)) follower_hand_out(primary, follower, effects);
+        if (follower_is_fed(follower))
+            follower_hand_out(primary, follower, effects);
+        else
+            catch_up_fill(primary, follower);
         if (follower->state == FOLLOWER_LEAVING) continue;
         /* Now, not by a timer: bulk writes pass any limit within a second. */
-        if (is_over(primary, follower, primary->options.output_hard_bytes))
-            dismiss(primary, follower,
-                    "its output buffer is over the hard limit of client-output-buffer-limit",
-                    effects);
+        if (is_over(primary, follower, primary->options.output_hard_bytes) ||
+            catch_up_is_lost(follower))
+            dismiss_as_behind(
+                primary, follower,
+                "its output buffer is over the hard limit of client-output-buffer-limit", effects);
     }
     primary->flushed_offset = backlog_lineage(primary->backlog)->offset;
 }
 
 /* ---- watching ---- */
+
+static const char over_soft_limit[] =
+    "its output buffer was over the soft limit of client-output-buffer-limit for too long";
 
 /* Why this replica must go by now, or NULL. */
 static const char *follower_fault(struct primary *primary, struct follower *follower,
@@ -335,7 +358,7 @@ static const char *follower_fault(struct primary *primary, struct follower *foll
     if (follower->soft_since_ms < 0) follower->soft_since_ms = now_ms;
     if (pauses_running_ms(pauses, follower->soft_since_ms, now_ms) < options->output_soft_ms)
         return NULL;
-    return "its output buffer was over the soft limit of client-output-buffer-limit for too long";
+    return over_soft_limit;
 }
 
 static void watch(struct primary *primary, const struct pauses *pauses, time_ms now_ms,
@@ -344,7 +367,9 @@ static void watch(struct primary *primary, const struct pauses *pauses, time_ms 
     LIST_EACH(&primary->followers, struct follower, follower, in_followers)
     {
         const char *fault = follower_fault(primary, follower, pauses, now_ms);
-        if (fault != NULL) {
+        if (fault == over_soft_limit) {
+            dismiss_as_behind(primary, follower, fault, effects);
+        } else if (fault != NULL) {
             dismiss(primary, follower, fault, effects);
         } else if (follower->state == FOLLOWER_WAITING) {
             follower_write(follower, BYTES("\n"));
@@ -406,7 +431,7 @@ time_ms primary_deadline(const struct primary *primary)
 {
     LIST_EACH(&primary->followers, const struct follower, follower, in_followers)
     {
-        if (follower_has_more_to_pack(primary, follower)) return 0;
+        if (follower_can_take_more(primary, follower)) return 0;
     }
     time_ms due = MIN(snapshot_due_ms(primary), backlog_free_ms(primary));
     if (primary->follower_count > 0) due = MIN(due, primary->keep_alive_due_ms);
@@ -467,7 +492,7 @@ enum mark { MARK_ACKED, MARK_DURABLE, MARK_HEARD };
 static bool has_reached(const struct primary *primary, const struct follower *follower,
                         enum mark mark, int64_t least)
 {
-    if (follower->state != FOLLOWER_ONLINE || !counts(primary, follower)) return false;
+    if (!follower_is_online(follower) || !counts(primary, follower)) return false;
     if (mark == MARK_HEARD) return follower->acked_ms >= least;
     return (mark == MARK_DURABLE ? follower->durable_offset : follower->acked_offset) >= least;
 }

@@ -65,6 +65,9 @@ struct primary *primary_create(const struct primary_options *options, struct bac
 void primary_destroy(struct primary *primary); /* all followers must be gone */
 void primary_configure(struct primary *primary, const struct primary_options *options);
 void primary_set_facts(struct primary *primary, const struct primary_facts *facts);
+/* Lets the stream of a full sync wait in one of these queues (catch_up.c); borrows them. */
+struct spill_queues;
+void primary_allow_spilling(struct primary *primary, struct spill_queues *queues);
 
 /* ---- connections and their commands ---- */
 
@@ -146,7 +149,7 @@ bool primary_may_write(const struct primary *primary, time_ms now_ms);
 enum follower_state {
     FOLLOWER_CLIENT,  /* shook hands only, or not even that */
     FOLLOWER_WAITING, /* wait_bgsave */
-    FOLLOWER_SENDING, /* send_bulk */
+    FOLLOWER_SENDING, /* send_bulk; in a view also until it has caught up with a spilled stream */
     FOLLOWER_ONLINE,
     FOLLOWER_LEAVING, /* rdb-only, all written: closes once that is sent; or told to close */
 };

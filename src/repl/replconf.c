@@ -272,6 +272,7 @@ static void replconf_ack(struct primary *primary, struct follower *follower, siz
         follower_hand_out(primary, follower, effects);
         repl_effect_add(effects, REPL_CHANGED);
     }
+    catch_up_on_ack(follower, effects);
     if (is_news) repl_effect_add(effects, REPL_ACKED);
 }
 

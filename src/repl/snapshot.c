@@ -137,8 +137,10 @@ static void snapshot_started(struct primary *primary, struct follower *follower,
     /* Writes before the first replica move no offset, so even offset 0 must be acknowledged. */
     follower->acked_offset = -1;
     follower->progress_ms = now_ms;
-    if (!follower->is_rdb_only)
+    if (!follower->is_rdb_only) {
         backlog_cursor_set(primary->backlog, &follower->cursor, lineage->offset);
+        catch_up_begin(primary, follower);
+    }
     if (!follower->is_plain_sync) {
         memcpy(follower->told_id, lineage->id, REPL_ID_SIZE);
         int size = snprintf(line, sizeof(line), "+FULLRESYNC %.*s %" PRId64 "\r\n", REPL_ID_SIZE,

@@ -40,6 +40,7 @@ void primary_send_heartbeat(struct primary *primary, const struct pair_heartbeat
             continue;
         if (!is_for_replicas && !follower_is_standby(follower)) continue;
         if (follower->cursor.offset != backlog_lineage(primary->backlog)->offset) continue;
+        if (follower->catch_up.queue != NULL) continue;
         follower_write_uncounted(follower, buffer_bytes(&command));
         repl_effect_link(effects, REPL_SEND, follower->link);
     }

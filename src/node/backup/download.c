@@ -19,8 +19,6 @@
  * shard. */
 #define PIECE_BYTES (256 * KIB)
 #define AHEAD_BYTES (1 * MIB)
-#define SPOOL_USUAL (8 * MIB)
-#define SPOOL_MAX   (1 * GIB)
 
 struct download {
     struct snapshot_job snapshot;
@@ -192,13 +190,7 @@ void backup_download_open(struct node *node, connection_number connection,
     ensure(backup_download_has_room(node));
     backup_download_drop(node, connection);
     struct download *download = memory_alloc_zero(sizeof(*download));
-    struct spool_options spool = { .disk = node->options.disk,
-                                   .memory_usual = SPOOL_USUAL,
-                                   .file_max = (uint64_t)node->config->repl_spill_limit_bytes,
-                                   .memory_max = SPOOL_MAX };
-    /* Full syncs use the same name for their temporary files. The names cannot collide, because
-     * each file is unlinked right after its creation, and all are created on one thread. */
-    (void)snprintf(spool.name, sizeof(spool.name), "temp-%ld.spill", node->options.process_id);
+    struct spool_options spool = spill_spool_options(node);
     spool_init(&download->spool, &spool);
     download->connection = connection;
     download->read_ms = node->clock.now_ms;

@@ -32,6 +32,7 @@
 #include "node/migrate/outbound.h"
 #include "node/migrate/stream.h"
 #include "node/migrate/throttle.h"
+#include "node/snapshot/snapshots.h"
 #include "repl/backlog.h"
 
 /* Snapshot bytes encoded per turn, and queued at the connection: half a millisecond of work. */
@@ -42,8 +43,8 @@
  * the source pauses writes. This allows for bytes that are sent and not yet applied: a millisecond
  * of work for the target. */
 #define UNAPPLIED_MAX (64 * KIB)
-/* If a migration's target makes no progress for this long, the changes queued for it become subject
- * to the client-output-buffer-limit of replicas. */
+/* If a migration's target makes no progress for this long, the changes that the disk has not taken
+ * become subject to the client-output-buffer-limit of replicas. */
 #define STOPPED_MS 2000
 
 struct slot_export {
@@ -84,7 +85,7 @@ struct slot_job *slot_export_start(struct node *node, const struct node_id *targ
     if (peer.address.ip[0] != '\0')
         export->connection = outbound_connect(
             node, peer.address.ip, address_port(&peer.address, node->config->tls_cluster));
-    slot_stream_init(&export->stream,
+    slot_stream_init(&export->stream, &node->snapshots->spills.queues,
                      peer.is_eir && node->config->repl_compression != CONFIG_COMPRESSION_NO);
     return job;
 }
@@ -319,7 +320,7 @@ static void read_iterator(struct node *node, struct slot_job *job)
     time_us delay_us = MAX(node->config->rdb_key_save_delay_us, 0);
     time_us now_us = node->clock.now_ms * 1000;
     export->read_due_us = delay_us > 0 ? MAX(export->read_due_us, now_us - 1000) : 0;
-    while (stream->iterator != NULL && stream->front.size < SLICE_BYTES &&
+    while (stream->iterator != NULL && spill_queue_size(stream->front) < SLICE_BYTES &&
            export->read_due_us <= now_us) {
         uint64_t keys = slot_stream_read(stream, delay_us > 0 ? 1 : SLICE_BYTES);
         job->keys_copied += keys;
@@ -337,6 +338,7 @@ static void send_slice(struct node *node, struct slot_job *job, struct link *lin
     node->traffic.net_slots_out += link->output.size - before;
     if (link->output.size > before) node_link_wants_send(node, link);
     job->waiting_bytes = slot_stream_waiting(&job->export->stream) + link->output.size;
+    job->spilled_bytes = slot_stream_spilled(&job->export->stream);
 }
 
 static bool may_pause(const struct node *node, const struct slot_job *job, uint64_t behind)
@@ -374,13 +376,6 @@ static void pause_or_throttle(struct node *node, struct slot_job *job, const str
     }
     bool waits = slot_throttle_step(&export->throttle, &facts, node->clock.now_ms);
     lock_slots(node, job, waits ? SLOT_THROTTLED : SLOT_UNLOCKED);
-    int64_t limit = node->config->client_output_buffer_limit.of[CONFIG_CLIENT_REPLICA].hard_bytes;
-    if (limit > 0 && stream->changes.size > (uint64_t)limit &&
-        node_waited_ms(node, export->throttle.progress_ms) > STOPPED_MS)
-        slot_job_decide(job, END_MEMORY,
-                        "The target has stopped reading, and the %zu bytes of changes queued for "
-                        "it exceed the client-output-buffer-limit of replicas",
-                        stream->changes.size);
 }
 
 static void advance(struct node *node, struct slot_job *job, struct link *link, bool may_copy)
@@ -432,6 +427,26 @@ static bool is_target_silent(const struct node *node, const struct slot_job *job
     return lease.silence_ms > 0 && silent_ms - SLOT_JOB_ACK_MS > lease.silence_ms;
 }
 
+/* While the target reads, the throttle bounds the changes, so the export goes on even without a
+ * disk. */
+static void check_queue(const struct node *node, struct slot_job *job,
+                        const struct spill_queue *queue, bool is_limited)
+{
+    int64_t limit = node->config->client_output_buffer_limit.of[CONFIG_CLIENT_REPLICA].hard_bytes;
+    bool is_over = is_limited && limit > 0 && spill_queue_unspilled(queue) > (uint64_t)limit &&
+                   node_waited_ms(node, job->export->throttle.progress_ms) > STOPPED_MS;
+    if ((!is_over && !queue->is_lost) || job->state == EXPORT_GRANTED) return;
+    char fault[SPILL_TEXT_MAX];
+    spill_queue_explain(queue, fault);
+    if (queue->is_lost)
+        slot_job_decide(job, END_MEMORY, "The data queued for the target %s", fault);
+    else
+        slot_job_decide(job, END_MEMORY,
+                        "The target has stopped reading. The changes queued for it %s, and exceed "
+                        "the client-output-buffer-limit of replicas",
+                        fault);
+}
+
 static void check_outcome(struct node *node, struct slot_job *job, const struct link *link)
 {
     const struct config *config = node->config;
@@ -467,6 +482,8 @@ static void check_outcome(struct node *node, struct slot_job *job, const struct 
         fail_unless_granted(job, END_TIMEOUT, "Timed out before streaming completed");
     else if (is_target_silent(node, job))
         fail_unless_granted(job, END_TIMEOUT, "The target stopped answering during the pause");
+    check_queue(node, job, job->export->stream.front, false);
+    check_queue(node, job, job->export->stream.changes, job->state < EXPORT_PAUSED);
     slot_handover_check_group(node, job);
 }
 
@@ -515,8 +532,9 @@ time_ms slot_exports_deadline(const struct node *node)
         const struct slot_export *export = job->export;
         const struct link *link = node_link_find(node, export->connection);
         if (link == NULL || job->state < EXPORT_QUEUED) continue;
-        bool has_more = job->state == EXPORT_COPYING ? export->read_due_us <= now_ms * 1000
-                                                     : slot_stream_waiting(&export->stream) > 0;
+        bool can_read = job->state == EXPORT_COPYING && export->read_due_us <= now_ms * 1000 &&
+                        spill_queue_size(export->stream.front) < SLICE_BYTES;
+        bool has_more = can_read || slot_stream_can_send(&export->stream);
         if (has_more && link->output.size < SLICE_BYTES) return now_ms;
         /* Poll every millisecond, because no turn starts when the link's output drains. */
         due_ms = now_ms + 1;

@@ -115,7 +115,10 @@ struct slot_job *slot_jobs_in_state(const struct list *running, enum slot_job_st
 size_t slot_jobs_waiting_bytes(const struct list *running)
 {
     size_t bytes = 0;
-    LIST_EACH(running, struct slot_job, job, running_link) bytes += job->waiting_bytes;
+    LIST_EACH(running, struct slot_job, job, running_link)
+    {
+        bytes += job->waiting_bytes - job->spilled_bytes;
+    }
     return bytes;
 }
 

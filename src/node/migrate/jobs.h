@@ -88,6 +88,7 @@ struct slot_job {
     time_ms changed_ms, heard_ms;
     uint64_t keys_total, keys_copied; /* the progress of an export's snapshot */
     size_t waiting_bytes;             /* bytes that wait to be sent (export) or applied (import) */
+    size_t spilled_bytes;             /* those of them that are on disk */
     struct slot_stream *listener; /* borrowed; receives writes to the migrating slots, or NULL */
     union {
         struct slot_export *export; /* the state of a slot export; owned by export.c */
@@ -119,6 +120,7 @@ const char *slot_jobs_why_unsettled(const struct node *node);
 /* Returns the job in `exports` or `imports` that has the slot, or NULL. */
 struct slot_job *slot_jobs_with_slot(const struct list *running, unsigned slot);
 struct slot_job *slot_jobs_in_state(const struct list *running, enum slot_job_state state);
+/* The bytes that wait in memory, for all of these jobs. */
 size_t slot_jobs_waiting_bytes(const struct list *running);
 /* Adds the running exports to the node's statistics. */
 void slot_jobs_add_stats(const struct slot_jobs *jobs, struct node_stats *stats);

@@ -1,11 +1,12 @@
 /* The stream of a slot export: encodes the snapshot as commands, and queues the changes.
  *
- * Both queues are outputs: they grow without copying, and do not count against maxmemory, so that
- * no key is evicted because of a slow target. */
+ * Both wait in spill queues, so a slow target costs disk space and some megabytes of memory, and no
+ * key is evicted because of it. */
 #include "node/migrate/stream.h"
 
 #include "base/compress.h"
 #include "base/ensure.h"
+#include "base/test_hooks.h"
 #include "node/migrate/jobs.h"
 #include "persist/dump.h"
 #include "persist/entry_commands.h"
@@ -61,10 +62,10 @@ static size_t encode_shared(struct slot_stream *stream, const struct entry *entr
     struct scratch scratch;
     struct bytes text = entry_string(entry, &scratch);
     entry_commands_write_before_value(entry, &stream->scratch);
-    size_t size = scratch_to(stream, &stream->front) + text.size;
-    output_append_shared(&stream->front, shared, text);
+    size_t size = scratch_to(stream, &stream->front->back) + text.size;
+    output_append_shared(&stream->front->back, shared, text);
     entry_commands_write_after_value(entry, &stream->scratch);
-    return size + scratch_to(stream, &stream->front);
+    return size + scratch_to(stream, &stream->front->back);
 }
 
 static size_t encode_key(struct snapshot_iterator_encoder *encoder,
@@ -81,7 +82,7 @@ static size_t encode_key(struct snapshot_iterator_encoder *encoder,
     } else {
         entry_commands_write(key->entry, &stream->scratch);
     }
-    return scratch_to(stream, &stream->front);
+    return scratch_to(stream, &stream->front->back);
 }
 
 static bool encode_piece(struct snapshot_iterator_encoder *encoder,
@@ -93,7 +94,7 @@ static bool encode_piece(struct snapshot_iterator_encoder *encoder,
     bool has_more = true;
     while (has_more && stream->scratch.size < ITERATOR_PIECE_BYTES)
         has_more = entry_commands_next(stream->cursor, &stream->scratch);
-    scratch_to(stream, &stream->front);
+    scratch_to(stream, &stream->front->back);
     if (has_more) return false;
     entry_commands_destroy(stream->cursor);
     stream->cursor = NULL;
@@ -106,14 +107,14 @@ static enum err write_out(struct sink *sink, struct bytes bytes)
     return ERR_NONE;
 }
 
-void slot_stream_init(struct slot_stream *stream, bool is_packed)
+void slot_stream_init(struct slot_stream *stream, struct spill_queues *queues, bool is_packed)
 {
     *stream = (struct slot_stream){ .encoder = { .key = encode_key, .piece = encode_piece },
                                     .sink.write = write_out,
                                     .front_db = -1,
                                     .changes_db = -1 };
-    output_init(&stream->front);
-    output_init(&stream->changes);
+    stream->front = spill_queue_open(queues);
+    stream->changes = spill_queue_open(queues);
     if (is_packed) stream->packer = packer_create(PACKED_STREAM, CODEC_LZ4, &stream->sink);
 }
 
@@ -123,8 +124,8 @@ void slot_stream_fini(struct slot_stream *stream)
     snapshot_iterator_drop(stream->iterator);
     packer_destroy(stream->packer);
     buffer_fini(&stream->scratch);
-    output_fini(&stream->front);
-    output_fini(&stream->changes);
+    spill_queue_close(stream->front);
+    spill_queue_close(stream->changes);
 }
 
 void slot_stream_open(struct slot_stream *stream, struct keyspace *keyspace,
@@ -144,37 +145,59 @@ uint64_t slot_stream_read(struct slot_stream *stream, size_t bytes)
     snapshot_iterator_drop(stream->iterator);
     stream->iterator = NULL;
     slot_job_write_syncslots(&stream->scratch, "SNAPSHOT-EOF", -1);
-    scratch_to(stream, &stream->front);
+    scratch_to(stream, &stream->front->back);
     return keys;
 }
 
 void slot_stream_change(struct slot_stream *stream, int32_t db, struct bytes command)
 {
     if (db >= 0) select_db(stream, &stream->changes_db, (uint32_t)db);
-    stream->changes_size += scratch_to(stream, &stream->changes) + command.size;
-    output_append(&stream->changes, command);
+    stream->changes_size += scratch_to(stream, &stream->changes->back) + command.size;
+    output_append(&stream->changes->back, command);
 }
 
 void slot_stream_add_message(struct slot_stream *stream, struct bytes command)
 {
-    bool is_behind = stream->iterator == NULL && stream->changes.size > 0;
-    output_append(is_behind ? &stream->changes : &stream->front, command);
+    bool is_behind = stream->iterator == NULL && spill_queue_size(stream->changes) > 0;
+    output_append(is_behind ? &stream->changes->back : &stream->front->back, command);
+}
+
+static struct spill_queue *next_queue(const struct slot_stream *stream)
+{
+    bool is_front = spill_queue_size(stream->front) > 0 || stream->iterator != NULL;
+    return is_front ? stream->front : stream->changes;
+}
+
+bool slot_stream_can_send(const struct slot_stream *stream)
+{
+    return spill_queue_is_readable(next_queue(stream));
 }
 
 void slot_stream_send(struct slot_stream *stream, struct output *to, size_t bytes)
 {
     struct sink *sink = stream->packer != NULL ? stream->packer : &stream->sink;
     stream->to = to;
-    while (bytes > 0) {
-        bool is_front = stream->front.size > 0 || stream->iterator != NULL;
-        struct output *queue = is_front ? &stream->front : &stream->changes;
-        struct iovec slice;
-        if (queue->size == 0 || output_slices(queue, &slice, 1) == 0) return;
-        size_t size = MIN(slice.iov_len, bytes);
-        enum err err = sink->write(sink, bytes_of(slice.iov_base, size));
+    while (bytes > 0 && slot_stream_can_send(stream)) {
+        struct spill_queue *queue = next_queue(stream);
+        struct bytes next = spill_queue_peek(queue);
+        next.size = MIN(next.size, bytes);
+        COVERAGE_MARK("target-gets-spilled-changes",
+                      queue == stream->changes && queue->front.size > 0);
+        enum err err = sink->write(sink, next);
         ensure(!err);
-        output_consume(queue, size);
-        stream->sent_size += size;
-        bytes -= size;
+        spill_queue_consume(queue, next.size);
+        stream->sent_size += next.size;
+        bytes -= next.size;
     }
+}
+
+uint64_t slot_stream_waiting(const struct slot_stream *stream)
+{
+    return spill_queue_size(stream->front) + spill_queue_size(stream->changes);
+}
+
+uint64_t slot_stream_spilled(const struct slot_stream *stream)
+{
+    return stream->front->middle_size - stream->front->unwritten_size +
+           stream->changes->middle_size - stream->changes->unwritten_size;
 }

@@ -7,7 +7,7 @@
  * Writes above that rate wait, but only for milliseconds at a time, so clients do not notice a
  * brief stall of the target. The waits grow only if the writes between two waits still outrun the
  * link. If the target has stopped entirely, writes are not throttled; the migration then ends at a
- * limit of memory or time. */
+ * limit of space or time. */
 #include "node/migrate/throttle.h"
 
 #define SHARE 2

@@ -90,6 +90,7 @@ static void repl_create(struct node *node)
 {
     struct session_options stream = { .kind = SESSION_PRIMARY, .fd = -1 };
     node->follow->stream_session = session_create(node->engine, &stream, node->clock.now_ms);
+    primary_allow_spilling(node->primary, &node->snapshots->spills.queues);
 }
 
 static void repl_begin(struct node *node)

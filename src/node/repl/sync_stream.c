@@ -10,16 +10,11 @@
 #include "node/snapshot/snapshots.h"
 #include "persist/spool.h"
 
-#include <stdio.h>
-
 #define PORTION_BYTES (1 * MIB)  /* snapshot bytes that are fetched for a replica at a time */
 #define HANDED_BYTES  (16 * KIB) /* the most snapshot bytes passed to a connection at a time */
-#define SPOOL_USUAL   (8 * MIB)
-/* The memory limit for unsent snapshot bytes: twice the longest string allowed by default. */
-#define SPOOL_MAX (1 * GIB)
-/* The memory budget for writes that queue up for a replica during its full sync. It equals the
- * default soft client-output-buffer-limit of replicas. Configuring a higher limit does not raise
- * the budget, since the queued writes still take memory. */
+/* The budget for writes that queue up for a replica during its full sync. It equals the default
+ * soft client-output-buffer-limit of replicas, which applies if they cannot be spilled. Configuring
+ * a higher limit does not raise the budget, since the queued writes still take memory or disk. */
 #define PENDING_USUAL (64 * MIB)
 
 struct receiver {
@@ -80,7 +75,7 @@ static enum err stream_after_batch(struct snapshot_job *snapshot)
 
 static enum err stream_close(struct snapshot_job *snapshot, enum err err)
 {
-    /* Remove the spool file here, off the event loop, because that is slow for a large file. */
+    /* Remove the spool's files here, off the event loop, because that is slow for a large file. */
     spool_fini(&STREAM_OF(snapshot)->spool);
     return err;
 }
@@ -114,16 +109,15 @@ static void stream_returned(struct node *node, struct snapshot_job *snapshot)
     if (spool->refusal && !stream->cannot_spill)
         log_warning("A full sync is slowed to the pace of its slowest replica: the data that it "
                     "has not read cannot be spilled to disk (%s)",
-                    spool->refusal == ERR_TOO_LARGE ? "repl-spill-limit"
-                                                    : err_text(spool->refusal));
+                    spill_refusal_text(spool->refusal));
     stream->cannot_spill = spool->refusal != ERR_NONE;
 }
 
 /* ---- in any turn ---- */
 
-/* Whether a full sync must hurry. New writes accumulate until it ends, and it fails if they exceed
- * the replicas' output limit. So it is urgent when the writes have used a larger fraction of their
- * budget than the fraction of keys that is done. */
+/* Whether a full sync must hurry. New writes accumulate until it ends, and the disk may refuse
+ * them. So it is urgent when the writes have used a larger fraction of their budget than the
+ * fraction of keys that is done. */
 static bool stream_is_urgent(const struct node *node, const struct snapshot_job *snapshot)
 {
     if (STREAM_OF(snapshot)->is_for_standby) return false;
@@ -269,16 +263,8 @@ void sync_stream_begin(struct node *node, const struct snapshot_options *options
 {
     struct sync_stream *stream =
         memory_alloc_zero(sizeof(*stream) + count * sizeof(struct receiver));
-    struct spool_options spool = { .disk = node->options.disk,
-                                   .memory_usual = SPOOL_USUAL,
-                                   .file_max = (uint64_t)node->config->repl_spill_limit_bytes,
-                                   .memory_max = SPOOL_MAX };
-    /* A standby's slow link must not fill the disk, which the AOF needs. */
-    if (is_for_standby)
-        spool.file_max = MIN(spool.file_max, disk_room(node->options.disk, ".").free / 2);
+    struct spool_options spool = spill_spool_options(node);
     stream->is_for_standby = is_for_standby;
-    /* All diskless syncs share one thread, so the spill file's name is never in use twice. */
-    (void)snprintf(spool.name, sizeof(spool.name), "temp-%ld.spill", node->options.process_id);
     spool_init(&stream->spool, &spool);
     stream->count = count;
     stream->offset = backlog_lineage(node->backlog)->offset;

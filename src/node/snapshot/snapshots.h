@@ -5,6 +5,7 @@
 
 #include "node/core/shell.h"
 #include "node/snapshot/job.h"
+#include "node/snapshot/spill.h"
 #include "persist/snapshot.h"
 
 /* The state of the delay after each key by which tests slow down saving or loading
@@ -22,6 +23,7 @@ typedef void (*snapshots_written)(struct node *node, enum err err);
 
 struct snapshots {
     struct snapshot_jobs snapshot_jobs;
+    struct spills spills;
 
     struct snapshot_job *file; /* borrowed; the job that is writing a snapshot file, or NULL */
     /* Called when the snapshot file has been written, if it is an AOF base; otherwise NULL. */

@@ -182,6 +182,19 @@ class Probes(PagesCase):
             return uptime > 4
         wait_until(has_looked_round)
 
+    def test_a_replica_that_is_far_behind_is_not_ready(self):
+        nodes = self.form_cluster()
+        replica = first_in_role(nodes, "slave")
+        port = int(self.expect_ready_with_data(replica)["master_port"])
+        replica.call("CLIENT", "PAUSE", 60000, "WRITE")
+        with eirtest.Client(port) as primary:
+            key = eirtest.key_in_slot(min(eirtest.owned_slots(primary)))
+            for _ in range(70):
+                primary.call("SET", key, bytes(1 << 20))
+        self.wait_page(replica, "/ready", 503, "catching up")
+        replica.call("CLIENT", "UNPAUSE")
+        self.wait_page(replica, "/ready", 200)
+
     def test_who_is_slow_to_answer_is_not_taken_for_absent(self):
         nodes = self.form_cluster()
         node = first_in_role(nodes, "slave")

@@ -12,6 +12,7 @@
 #include "node/share/internal.h"
 #include "operator.h"
 #include "sharing.h"
+#include "spills.h"
 #include "trace.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -885,6 +886,10 @@ const struct script scripts[] = {
     { { "stalled-disks", stalled_disks }, { CONSENSUS, .has_aof = true } },
     { { "stalled-stream", stalled_stream }, { CONSENSUS, USUAL_TIMES } },
     { { "stalled-stream-classic", stalled_stream }, { USUAL_TIMES } },
+    { { "spilled-sync", spills_play_sync }, { CONSENSUS, .replicas = 2 } },
+    { { "spilled-sync-classic", spills_play_sync }, { .replicas = 2 } },
+    { { "spilled-sync-synchronous", spills_play_sync }, { SYNCHRONOUS, .replicas = 2 } },
+    { { "spilled-move", spills_play_move }, { CONSENSUS } },
     { { "cut-during-switch", cut_during_switch }, { .shards = 2, .replicas = 2 } },
     { { "late-list", late_list }, { CONSENSUS, .shares = true, .shards = 1, .replicas = 2 } },
     { { "lost-commit", lost_commit }, { CONSENSUS, .has_aof = true, .shards = 1, .replicas = 2 } },

@@ -7,12 +7,15 @@
 #include "lib/unit.h"
 #include "persist/spool.h"
 
+static uint64_t disk_used;
+
 static struct spool_options options_on(struct memory_disk *disk)
 {
     return (struct spool_options){ .disk = memory_disk_disk(disk),
                                    .name = "spill",
                                    .memory_usual = 1000,
-                                   .file_max = 5000,
+                                   .disk_used = &disk_used,
+                                   .disk_max = 5000,
                                    .memory_max = 1 * MIB };
 }
 
@@ -39,6 +42,7 @@ TEST(readers_of_any_pace_get_all_bytes_though_the_disk_fails)
     for (uint64_t seed = 1; seed <= 60; seed++) {
         struct memory_disk *disk = memory_disk_create();
         struct spool_options options = options_on(disk);
+        if (seed % 3 == 0) options.memory_usual = 100; /* for several files at a time */
         struct spool spool;
         struct prng prng;
         uint64_t fast = 0, slow = 0;
@@ -59,6 +63,7 @@ TEST(readers_of_any_pace_get_all_bytes_though_the_disk_fails)
         memory_disk_destroy(disk);
     }
     ck_assert_uint_gt(spilled, 0);
+    ck_assert_uint_eq(disk_used, 0);
     ck_assert_uint_eq(memory_waiting(MEMORY_SNAPSHOTS), 0);
 }
 
@@ -72,6 +77,58 @@ TEST(past_both_limits_writing_fails)
     for (int i = 0; i < 80; i++) ck_assert_int_eq(write_more(&spool, 100), ERR_NONE);
     ck_assert_uint_eq(spool.spilled, 5000);
     ck_assert_int_eq(write_more(&spool, 1), ERR_TOO_LARGE);
+    spool_fini(&spool);
+    memory_disk_destroy(disk);
+}
+
+TEST(a_reader_that_is_barely_faster_needs_little_more_room_than_its_lag)
+{
+    struct memory_disk *disk = memory_disk_create();
+    struct spool_options options = options_on(disk);
+    struct spool spool;
+    options.memory_usual = 100;
+    options.disk_max = 140000;
+    spool_init(&spool, &options);
+    for (int i = 0; i < 1000; i++) ck_assert_int_eq(write_more(&spool, 100), ERR_NONE);
+    for (uint64_t at = 0, wanted = 0; at < spool.end;) {
+        ck_assert_int_eq(write_more(&spool, 100), ERR_NONE);
+        for (wanted += 105; at < MIN(wanted, spool.end);) read_more(&spool, &at, wanted - at);
+        spool_release(&spool, at);
+        ensure(!spool.refusal);
+    }
+    ck_assert_uint_gt(spool.spilled, 10 * options.disk_max);
+    ck_assert_uint_eq(disk_used, 0);
+    spool_fini(&spool);
+    memory_disk_destroy(disk);
+}
+
+TEST(spools_share_their_limit)
+{
+    struct memory_disk *disk = memory_disk_create();
+    struct spool_options options = options_on(disk);
+    struct spool one, other;
+    spool_init(&one, &options);
+    spool_init(&other, &options);
+    for (int i = 0; i < 35; i++) ck_assert_int_eq(write_more(&one, 100), ERR_NONE);
+    for (int i = 0; i < 35; i++) ck_assert_int_eq(write_more(&other, 100), ERR_NONE);
+    ck_assert_uint_eq(one.spilled, 3000);
+    ck_assert_uint_eq(other.spilled, 2000);
+    ck_assert_int_eq(other.refusal, ERR_TOO_LARGE);
+    spool_fini(&one);
+    spool_fini(&other);
+    memory_disk_destroy(disk);
+}
+
+TEST(spools_leave_half_of_the_free_space)
+{
+    struct memory_disk *disk = memory_disk_create();
+    struct spool_options options = options_on(disk);
+    struct spool spool;
+    memory_disk_set_capacity(disk, 6000);
+    spool_init(&spool, &options);
+    for (int i = 0; i < 60; i++) ck_assert_int_eq(write_more(&spool, 100), ERR_NONE);
+    ck_assert_uint_eq(spool.spilled, 3000);
+    ck_assert_int_eq(spool.refusal, ERR_NO_SPACE);
     spool_fini(&spool);
     memory_disk_destroy(disk);
 }
