@@ -57,7 +57,7 @@ void spill_queue_consume(struct spill_queue *queue, size_t size)
 const char *spill_refusal_text(enum err refusal)
 {
     if (refusal == ERR_TOO_LARGE) return "repl-spill-limit";
-    return refusal == ERR_NO_SPACE ? "too little free disk space" : err_text(refusal);
+    return refusal == ERR_NO_SPACE ? "no room for temporary files" : err_text(refusal);
 }
 
 void spill_queue_explain(const struct spill_queue *queue, char text[SPILL_TEXT_MAX])

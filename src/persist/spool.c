@@ -79,7 +79,8 @@ static enum err spill(struct spool *spool)
     /* Without a new file, as at the limit of descriptors, the last one grows. */
     if (list_is_empty(&spool->files)) return err;
     err = file_append(last_file(spool)->file, buffer_bytes(&spool->memory));
-    if (err) return err;
+    /* The system's limit on a file's size must not be taken for that of the spool. */
+    if (err) return err == ERR_TOO_LARGE ? ERR_NO_SPACE : err;
     *options->disk_used = used;
     spool->spilled += size;
     last_file(spool)->end = spool->memory_start = spool->end;

@@ -185,8 +185,9 @@ static void job_submit(struct node *node, struct spill_queue *queue)
         queue->unwritten_size = spill->unwritten.size;
         queue->middle_size += spill->unwritten.size;
     }
-    /* A job reads more than it writes, or a busy queue could never become shorter. */
-    size_t written_size = MIN(spill->unwritten.size, 4 * queues->memory_usual);
+    /* Once the queue is being taken from, a job reads more than it writes. Otherwise a busy queue
+     * could never become shorter. */
+    size_t written_size = spill->at > 0 ? MIN(spill->unwritten.size, 4 * queues->memory_usual) : 0;
     spill->wanted_size = wants_read(queues, queue) ? written_size + queues->memory_usual / 2 : 0;
     spill->refused_size_max = queue->refused_size_max;
     spill->is_ended = queue->is_closed;

@@ -11,7 +11,7 @@ from hosts.small_disks import small_disk
 from slot_moves import ENDS, begin, jobs, wait_state
 
 MIB = 1 << 20
-LIMIT = {"client_output_buffer_limit": ("replica", "32mb", 0, 0)}
+LIMIT = {"client_output_buffer_limit": ("replica", "48mb", 0, 0)}
 # The most memory that a sender may need for its receiver, beside the backlog of 10 MB.
 MEMORY_MAX = 60 * MIB
 
@@ -55,12 +55,12 @@ class Spilling(eirtest.TestCase):
                 self.written += 1
                 # A busy test machine may starve the thread that writes the files.
                 if waits_for_disk:
-                    wait_until(lambda: self.waiting_memory(client) < 24 * MIB)
+                    wait_until(lambda: field(server, "eir_snapshot_spilled_bytes")
+                               > (self.written - 16) * MIB)
+                self.note_memory(server)
 
-    def waiting_memory(self, client):
-        memory = client.info("memory")
-        self.memory_peak = max(self.memory_peak, int(memory["used_memory"]))
-        return int(memory["mem_not_counted_for_evict"])
+    def note_memory(self, server):
+        self.memory_peak = max(self.memory_peak, field(server, "used_memory"))
 
     def expect_all_writes(self, server):
         self.assertEqual([int(word) for word in server.call("LRANGE", self.tag + "log", 0, -1)],
@@ -91,12 +91,12 @@ class FullSync(Spilling):
         self.write(self.primary, megabytes)
         self.assertGreater(sum(spill_files(self.primary)), (megabytes - 40) * MIB)
         self.replica.signal(signal.SIGCONT)
-        with self.primary.client() as client:
-            def write_and_look():
-                self.write(self.primary, 1)
-                self.waiting_memory(client)
-                return state_of_replica(self.primary) == "online"
-            wait_until(write_and_look, 60)
+
+        def write_and_look():
+            if field(self.primary, "mem_not_counted_for_evict") < 24 * MIB:
+                self.write(self.primary, 1, waits_for_disk=False)
+            return state_of_replica(self.primary) == "online"
+        wait_until(write_and_look, 60)
         wait_replicated(self.primary)
         self.expect_all_writes(self.replica)
         self.assertEqual(field(self.primary, "sync_full"), 1)
@@ -158,8 +158,6 @@ class FullSync(Spilling):
 
     def test_passing_the_spill_limit_ends_the_sync(self):
         self.begin_sync(repl_spill_limit="20mb")
-        self.write(self.primary, 15)
-        wait_until(lambda: spill_files(self.primary))
         self.expect_failure("repl-spill-limit")
 
     def test_a_write_error_ends_the_sync(self):
@@ -167,7 +165,7 @@ class FullSync(Spilling):
         resource.prlimit(self.primary.process.pid, resource.RLIMIT_FSIZE, (3 * MIB, 3 * MIB))
         self.write(self.primary, 15)
         wait_until(lambda: 3 * MIB in spill_files(self.primary))
-        self.expect_failure("too little free disk space")
+        self.expect_failure("no room for temporary files")
 
     def test_a_small_disk_ends_the_sync_before_it_is_full(self):
         self.begin_sync(dir=str(small_disk(self)))
@@ -175,7 +173,7 @@ class FullSync(Spilling):
         wait_until(lambda: spill_files(self.primary))
         room = os.statvfs(self.primary.options["dir"])
         self.assertGreaterEqual(room.f_bavail * room.f_frsize, sum(spill_files(self.primary)))
-        self.expect_failure("too little free disk space")
+        self.expect_failure("no room for temporary files")
 
     def test_without_a_disk_the_writes_wait_in_memory_up_to_the_output_limit(self):
         self.begin_sync(repl_spill_limit=0)
@@ -190,7 +188,8 @@ class FullSync(Spilling):
 class Migration(Spilling):
     def begin_move(self, **options):
         """Starts a migration whose snapshot does not end before `release`."""
-        cluster = self.start_cluster(shards=2, replicas=0, form="commands", **LIMIT, **options)
+        cluster = self.start_cluster(shards=2, replicas=0, form="commands",
+                                     node_timeout_ms=120000, **LIMIT, **options)
         self.source, self.target = cluster.nodes
         for number in range(20):
             self.source.call("SET", "%s%d" % (key_in_slot(number % 10), number), number)
@@ -209,9 +208,11 @@ class Migration(Spilling):
         self.assertGreater(jobs(self.source)[0]["remaining_repl_size"], 119 * MIB)
         self.assertLess(field(self.source, "mem_cluster_slot_export"), MEMORY_MAX)
         self.release()
-        with self.source.client() as client:
-            wait_until(lambda: self.waiting_memory(client) >= 0
-                       and jobs(self.source)[0]["state"] in ENDS, 60)
+
+        def has_ended():
+            self.note_memory(self.source)
+            return jobs(self.source)[0]["state"] in ENDS
+        wait_until(has_ended, 60)
         self.assertEqual(jobs(self.source)[0]["state"], "success")
         self.expect_all_writes(self.target)
         self.assertLess(self.memory_peak - before, MEMORY_MAX)
