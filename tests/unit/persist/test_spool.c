@@ -119,12 +119,12 @@ TEST(spools_share_their_limit)
     memory_disk_destroy(disk);
 }
 
-TEST(spools_leave_half_of_the_free_space)
+TEST(spools_take_no_more_room_than_stays_free)
 {
     struct memory_disk *disk = memory_disk_create();
     struct spool_options options = options_on(disk);
     struct spool spool;
-    memory_disk_set_capacity(disk, 6000);
+    memory_disk_set_capacity(disk, 4500); /* all stays free: unlinked files do not count */
     spool_init(&spool, &options);
     for (int i = 0; i < 60; i++) ck_assert_int_eq(write_more(&spool, 100), ERR_NONE);
     ck_assert_uint_eq(spool.spilled, 3000);
