@@ -804,8 +804,8 @@ static const struct command cluster_commands[] = {
       .is_ours = true,
       .more = "They come oldest first. Each has an `id`, which grows on this node and has gaps; "
           "`time` in Unix milliseconds; `level`, `kind` and `message`; and, where they apply, "
-          "`node`, `other`, `slots`, `epoch` and `cause`. A `failover` also has the times "
-          "`last-heard`, `detected`, `elected` and `first-write`.",
+          "`node`, `other`, `slots`, `epoch`, `cause` and `user`. A `failover` also has the "
+          "times `last-heard`, `detected`, `elected` and `first-write`.",
       .tips = "nondeterministic_output" },
     { .name = "scale", .run = cluster_run_scale, .arity = -4,
       .flags = ORDER_FLAGS | CMD_NO_SCRIPT, .group = GROUP_CLUSTER,

@@ -23,6 +23,7 @@ static void reply_record(struct call *call, const struct event_record *record)
         { "slots", record->slots, 0 },
         { "epoch", NULL, (int64_t)record->epoch },
         { "cause", record->cause, 0 },
+        { "user", record->user, 0 },
         { "last-heard", NULL, timeline->last_heard_ms },
         { "detected", NULL, timeline->detected_ms },
         { "elected", NULL, timeline->elected_ms },

@@ -46,7 +46,7 @@ static struct bytes id_of(const struct event_node *node)
 
 struct event *event_copy(const struct event *event)
 {
-    enum { ID, HOST, OTHER_ID, OTHER_HOST, CAUSE, NAME, OTHER_NAME, QUOTE, TEXT_COUNT };
+    enum { ID, HOST, OTHER_ID, OTHER_HOST, CAUSE, NAME, OTHER_NAME, QUOTE, USER, TEXT_COUNT };
     struct bytes texts[TEXT_COUNT] = {
         [ID] = id_of(&event->node),
         [HOST] = bytes_or_empty(event->node.host),
@@ -56,6 +56,7 @@ struct event *event_copy(const struct event *event)
         [NAME] = event->name,
         [OTHER_NAME] = event->other_name,
         [QUOTE] = event->quote,
+        [USER] = event->user,
     };
     ensure(event->kind < EVENT_KIND_COUNT);
     size_t size = sizeof(*event);
@@ -80,6 +81,7 @@ struct event *event_copy(const struct event *event)
     copy->name = texts[NAME];
     copy->other_name = texts[OTHER_NAME];
     copy->quote = texts[QUOTE];
+    copy->user = texts[USER];
     return copy;
 }
 
@@ -157,6 +159,12 @@ static void print_node(struct event_line *line, const struct event_node *node)
     }
 }
 
+static void print_user(struct event_line *line, struct bytes user)
+{
+    if (user.size > 0) buffer_append_text(&line->text, " as user ");
+    print_text(line, user);
+}
+
 static void print_slots(struct event_line *line, const struct event_slots *slots)
 {
     unsigned shown = 0;
@@ -191,6 +199,7 @@ static void print_placeholder(struct event_line *line, struct bytes word, const 
     else if (bytes_is_word(word, "name"))         print_text(line, event->name);
     else if (bytes_is_word(word, "other_name"))   print_text(line, event->other_name);
     else if (bytes_is_word(word, "quote"))        print_text(line, event->quote);
+    else if (bytes_is_word(word, "user"))         print_user(line, event->user);
     /* clang-format on */
     else if (bytes_is_word(word, "epoch"))
         buffer_printf(text, "%llu", (unsigned long long)event->epoch);

@@ -20,6 +20,7 @@ enum event_kind {
 
 #define EVENT_ID_SIZE    40
 #define EVENT_TEXT_MAX   512 /* the size limit of an event's texts; event_copy cuts longer ones */
+#define EVENT_USER_MAX   128 /* the size limit of the user's name in an event's record */
 #define EVENT_RANGES_MAX 8
 
 /* A node as it was known when the event happened. Either the id or the address may be missing. */
@@ -62,6 +63,7 @@ struct event {
     /* Text that a client may have chosen, such as a channel or user name. Stored event records
      * leave it out. */
     struct bytes quote;
+    struct bytes user;     /* the ACL user who has caused the event */
     bool is_cause_private; /* the event's `cause` may contain text supplied by a client */
 };
 

@@ -15,11 +15,11 @@ static const char *const kind_names[EVENT_KIND_COUNT] = {
 };
 
 /* Returns how many bytes of a text a record keeps. The cut never splits a UTF-8 character. */
-static size_t kept_size(const char *text)
+static size_t kept_size(const char *text, size_t size_max)
 {
     size_t size = strlen(text);
-    if (size <= EVENT_RECORD_TEXT_MAX) return size;
-    size = EVENT_RECORD_TEXT_MAX;
+    if (size <= size_max) return size;
+    size = size_max;
     while (size > 0 && (text[size] & 0xc0) == 0x80) size--;
     return size;
 }
@@ -27,14 +27,15 @@ static size_t kept_size(const char *text)
 struct event_record *event_record_copy(const struct event_record *record)
 {
     struct event_record fields = *record;
-    const char **texts[] = { &fields.kind, &fields.message, &fields.cause,
-                             &fields.node, &fields.other,   &fields.slots };
+    const char **texts[] = { &fields.kind,  &fields.message, &fields.cause, &fields.node,
+                             &fields.other, &fields.slots,   &fields.user };
     size_t total = sizeof(fields);
-    for (size_t i = 0; i < COUNT_OF(texts); i++) total += kept_size(*texts[i]) + 1;
+    for (size_t i = 0; i < COUNT_OF(texts); i++)
+        total += kept_size(*texts[i], EVENT_RECORD_TEXT_MAX) + 1;
     struct event_record *copy = memory_alloc(total);
     char *at = (char *)(copy + 1);
     for (size_t i = 0; i < COUNT_OF(texts); i++) {
-        size_t size = kept_size(*texts[i]);
+        size_t size = kept_size(*texts[i], EVENT_RECORD_TEXT_MAX);
         memcpy(at, *texts[i], size);
         at[size] = 0;
         *texts[i] = at;
@@ -73,6 +74,13 @@ static char *slots_text(const struct event_slots *slots)
     if (shown < slots->count) buffer_append_text(&text, ",...");
     size_t size;
     return buffer_take(&text, &size);
+}
+
+static char *user_text(struct bytes user)
+{
+    char *text = event_format(&(struct event){ .name = user }, "{name}");
+    text[kept_size(text, EVENT_USER_MAX)] = 0;
+    return text;
 }
 
 /* Whether an event's cause quotes one of two error replies that cannot hold user data, and so need
@@ -133,10 +141,12 @@ struct event_record *event_record_create(const struct event *event, uint64_t id,
     struct event shown = *event;
     char *cause = public_cause(event);
     shown.quote = BYTES(REDACTED);
+    shown.user = BYTES_EMPTY;
     shown.cause = cause;
     char *texts[] = {
         kind_text(event->kind),  event_text(&shown),       event_format(&shown, "{cause}"),
         node_text(&event->node), node_text(&event->other), slots_text(&event->slots),
+        user_text(event->user),
     };
     struct event_record *record = event_record_copy(&(struct event_record){
         .id = id,
@@ -150,6 +160,7 @@ struct event_record *event_record_create(const struct event *event, uint64_t id,
         .node = texts[3],
         .other = texts[4],
         .slots = texts[5],
+        .user = texts[6],
     });
     for (size_t i = 0; i < COUNT_OF(texts); i++) memory_free(texts[i]);
     memory_free(cause);

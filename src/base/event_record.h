@@ -2,7 +2,7 @@
  *
  * A record is finished text, so it outlives the version that made it: a kind may be reworded or
  * unknown by the time it is read. It holds neither the event's `quote` nor what its cause quotes,
- * and so no key, argument or user name. */
+ * and so no key or argument. Only the field `user` names a user. */
 #ifndef EIR_BASE_EVENT_RECORD_H
 #define EIR_BASE_EVENT_RECORD_H
 
@@ -31,6 +31,8 @@ struct event_record {
     const char *cause;
     const char *node, *other; /* the event's nodes, each by id or, if unknown, as HOST:PORT */
     const char *slots;        /* slot ranges, as in "0-99,200"; ends with ",..." if truncated */
+    /* At most EVENT_USER_MAX bytes. It is for administrators, so the status page leaves it out. */
+    const char *user;
 };
 
 /* A new or copied record is one block that includes its texts: memory_free() frees it. */

@@ -47,6 +47,7 @@
 #include "node/core/effects.h"
 #include "node/core/events.h"
 #include "node/core/events_file.h"
+#include "node/core/flush_events.h"
 #include "node/core/indexes.h"
 #include "node/core/long_script.h"
 #include "node/core/options.h"
@@ -161,6 +162,7 @@ static const struct service *const services[] = {
     &limits_service,
     &limit_events_service,
     &events_service,
+    &flush_events_service,
     &client_memory_service,
     &nodes_conf_service,
     &metadata_file_service,
@@ -231,6 +233,13 @@ static void register_rows(struct node *node)
     engine_hide_from_streams(node->engine, BYTES("ft."));
 }
 
+static void run_flush(struct call *call, void (*flush)(struct call *call))
+{
+    size_t key_count = flush_events_count_keys(call);
+    indexes_run_flush(call, flush);
+    flush_events_note(call, key_count);
+}
+
 static void create_engine(struct node *node)
 {
     struct engine_options options = {
@@ -244,7 +253,7 @@ static void create_engine(struct node *node)
         .on_stream_error = stream_errors_note,
         .on_unsupported = stream_errors_note_unsupported,
         .on_index_record = indexes_replay,
-        .run_flush = indexes_run_flush,
+        .run_flush = run_flush,
         .refuses_type = module_types_is_refused,
         .output_room = limits_output_room,
         .waits_for_indexing = writers_must_wait,

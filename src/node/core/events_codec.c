@@ -32,6 +32,7 @@ void events_codec_write(const struct event_record *record, struct buffer *into)
     put_text(&body, record->node);
     put_text(&body, record->other);
     put_text(&body, record->slots);
+    put_text(&body, record->user);
     ensure(FRAME_SIZE + body.size <= EVENTS_RECORD_MAX);
     put_number(into, body.size, 2);
     put_number(into, crc32c(0, buffer_bytes(&body)), 4);
@@ -64,7 +65,7 @@ static struct event_record *read_body(struct bytes body)
 {
     struct cursor cursor = { .left = body };
     struct event_record record = { 0 };
-    char texts[6][EVENT_RECORD_TEXT_MAX + 1];
+    char texts[7][EVENT_RECORD_TEXT_MAX + 1];
     record.id = (uint64_t)take_bounded(&cursor);
     record.wall_ms = take_bounded(&cursor);
     record.level = take_bool(&cursor) ? LOG_LEVEL_WARNING : LOG_LEVEL_NOTICE;
@@ -79,6 +80,9 @@ static struct event_record *read_body(struct bytes body)
     record.node = take_text(&cursor, texts[3]);
     record.other = take_text(&cursor, texts[4]);
     record.slots = take_text(&cursor, texts[5]);
+    struct cursor added = cursor; /* a body of release 0.6 ends here */
+    record.user = take_text(&added, texts[6]);
+    if (strlen(record.user) > EVENT_USER_MAX) return NULL;
     return cursor.failed || record.kind[0] == 0 ? NULL : event_record_copy(&record);
 }
 

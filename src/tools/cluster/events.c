@@ -260,6 +260,8 @@ static void print_entry(struct console *console, const struct event_entry *entry
     struct buffer line = { 0 };
     buffer_printf(&line, "%s %s %-7s %s: %s", time, entry->source->address, level,
                   field_text(entry->map, "kind"), field_text(entry->map, "message"));
+    const char *user = field_text(entry->map, "user");
+    if (user[0] != '\0') buffer_printf(&line, " as user %s", user);
     for (size_t i = 0; i < line.size; ++i)
         if (line.data[i] == '\n') line.data[i] = '?';
     buffer_append_byte(&line, '\n');
@@ -271,10 +273,10 @@ static void print_entry(struct console *console, const struct event_entry *entry
 
 static void json_entry(struct json *json, const struct event_entry *entry)
 {
-    static const char *const fields[] = { "id",      "time",       "level",      "kind",
-                                          "message", "node",       "other",      "slots",
-                                          "epoch",   "cause",      "last-heard", "detected",
-                                          "elected", "first-write" };
+    static const char *const fields[] = { "id",      "time",        "level",      "kind",
+                                          "message", "node",        "other",      "slots",
+                                          "epoch",   "cause",       "last-heard", "detected",
+                                          "elected", "first-write", "user" };
     json_open(json, NULL, '{');
     json_text(json, "reporter", entry->source->id);
     json_text(json, "address", entry->source->address);

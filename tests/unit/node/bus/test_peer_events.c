@@ -6,7 +6,7 @@
 static struct event_record record_at(uint64_t id, const char *kind, enum log_level level)
 {
     struct event_record record = { .id = id, .wall_ms = (time_ms)id, .level = level, .kind = kind };
-    record.message = record.cause = record.node = record.other = record.slots = "";
+    record.message = record.cause = record.node = record.other = record.slots = record.user = "";
     return record;
 }
 
