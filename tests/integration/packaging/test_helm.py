@@ -147,7 +147,8 @@ class Templates(unittest.TestCase):
     def test_pinned_databases_other_than_0_are_protected_from_eviction(self):
         for pinned, config, expected in (
                 ("", {}, []), (0, {}, []), (3, {}, ["3"]), ("0-15", {}, ["1-15"]),
-                ("0,10-20,30", {}, ["10-20,30"]), ("1-15", {"noeviction-databases": "0-3"}, ["0-3"]),
+                ("0,10-20,30", {}, ["10-20,30"]),
+                ("1-15", {"noeviction-databases": "0-3"}, ["0-3"]),
                 ("1-15", {"noeviction-databases": ""}, ['""'])):
             text = config_of(render(pinnedDatabases=pinned, config=config))
             self.assertEqual(re.findall(r"noeviction-databases (.*)", text), expected)
