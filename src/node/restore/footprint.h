@@ -7,8 +7,8 @@
 /* The memory that a set of keys takes. All zero stands for no keys. */
 struct footprint {
     uint64_t bytes;
-    uint64_t volatile_bytes; /* how much of `bytes` is taken by unprotected keys with an expiry */
-    uint64_t largest_bytes;  /* the memory of the largest key, with its value */
+    uint64_t volatile_bytes;  /* how much of `bytes` is taken by unprotected keys with an expiry */
+    uint64_t largest_bytes;   /* the memory of the largest key, with its value */
     uint64_t protected_bytes; /* how much is taken by keys of noeviction-databases */
 };
 

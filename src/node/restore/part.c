@@ -32,8 +32,9 @@ struct restore_parts {
      * slot's owner had. */
     struct keyspace *scratch;
     struct footprint footprint;
-    uint8_t first_keys[SLOT_COUNT]; /* each slot's number of keys, capped at TABLE_FIRST_KEYS */
-    size_t count;                   /* the number of backup files that are being read */
+    struct footprint *slot_footprints; /* owned; one for each slot in a dry run, otherwise NULL */
+    uint8_t first_keys[SLOT_COUNT];    /* each slot's number of keys, capped at TABLE_FIRST_KEYS */
+    size_t count;                      /* the number of backup files that are being read */
     struct restore_part *items[RESTORE_PARTS_MAX]; /* owned; the state of each backup file read */
 };
 
@@ -118,8 +119,10 @@ static void measure_key(struct restore_parts *parts, uint32_t db, const struct e
     else if (parts->first_keys[slot]++ == 0)
         bytes += TABLE_BYTES_MIN;
     enum footprint_key kind = keyspace_is_protected(parts->node->keyspace, db) ? FOOTPRINT_PROTECTED
-                              : entry_expiry_ms(entry) != EXPIRY_NONE ? FOOTPRINT_VOLATILE : FOOTPRINT_LASTING;
+                              : entry_expiry_ms(entry) != EXPIRY_NONE          ? FOOTPRINT_VOLATILE
+                                                                               : FOOTPRINT_LASTING;
     footprint_add(&parts->footprint, bytes, kind);
+    if (parts->is_dry_run) footprint_add(&parts->slot_footprints[slot], bytes, kind);
 }
 
 static void drop_key(struct keyspace *keyspace, uint32_t db, const struct entry *entry,
@@ -258,6 +261,8 @@ struct restore_parts *restore_parts_create(struct node *node, bool is_dry_run)
     parts->node = node;
     parts->is_dry_run = is_dry_run;
     parts->scratch = data_create_keyspace(node);
+    if (is_dry_run)
+        parts->slot_footprints = memory_alloc_zero(SLOT_COUNT * sizeof(struct footprint));
     return parts;
 }
 
@@ -266,6 +271,7 @@ void restore_parts_destroy(struct restore_parts *parts)
     if (parts == NULL) return;
     for (size_t i = 0; parts->count > 0; i++) destroy_part(parts->items[i]);
     keyspace_destroy(parts->scratch);
+    memory_free(parts->slot_footprints);
     memory_free(parts);
 }
 
@@ -283,4 +289,11 @@ bool restore_parts_have_ended(const struct restore_parts *parts)
 const struct footprint *restore_parts_footprint(const struct restore_parts *parts)
 {
     return &parts->footprint;
+}
+
+const struct footprint *restore_parts_slot_footprint(const struct restore_parts *parts,
+                                                     unsigned slot)
+{
+    ensure(parts->is_dry_run && slot < SLOT_COUNT);
+    return &parts->slot_footprints[slot];
 }

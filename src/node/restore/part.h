@@ -24,6 +24,9 @@ bool restore_parts_have_ended(const struct restore_parts *parts);
 /* Returns the memory needed by all keys that were read from the backup so far, including those
  * evicted since. */
 const struct footprint *restore_parts_footprint(const struct restore_parts *parts);
+/* The same for the keys of one slot. Only for a dry run. */
+const struct footprint *restore_parts_slot_footprint(const struct restore_parts *parts,
+                                                     unsigned slot);
 
 /* Begins to load a part (one RDB file) of a backup. Only keys of `slots` and `open` are loaded, and
  * no functions or auxiliary fields. Slots in `open` were moving, and have keys in two parts. If

@@ -10,6 +10,7 @@
  *   INDEXFLUSH                drops all search indexes
  *   MEASURE                   begins a dry run: the next parts are measured, and change nothing
  *   FITS                      ends it; answers 1 or 0, the bytes needed, and those after eviction
+ *                             Since 0.7 also these two for each slot, without the node's own
  *   CLOSE run slots [FORCE]   clients get LOADING from now on; answers the number of keys
  *   FLUSH                     deletes all keys but no index, also where FLUSHALL is disabled
  *   EVICT                     keys may be evicted while they are loaded
@@ -36,6 +37,7 @@
 #include "engine/room.h"
 #include "node/core/commit.h"
 #include "node/core/events.h"
+#include "node/core/flush_events.h"
 #include "node/core/indexes.h"
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
@@ -285,6 +287,19 @@ static bool run_measure(struct call *call, struct node_restore *restore)
     return true;
 }
 
+/* Replies with one string, which has a number of eight bytes for each slot, lowest byte first. */
+static void reply_slot_sizes(struct call *call, const struct restore_parts *parts,
+                             enum footprint_eviction eviction)
+{
+    struct buffer sizes = { 0 };
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        uint64_t bytes = footprint_kept_bytes(restore_parts_slot_footprint(parts, slot), eviction);
+        for (unsigned i = 0; i < 8; i++) buffer_append_byte(&sizes, (char)(bytes >> 8 * i));
+    }
+    reply_bytes(call, buffer_bytes(&sizes));
+    buffer_fini(&sizes);
+}
+
 static bool run_fits(struct call *call, struct node_restore *restore)
 {
     struct dry_run *dry_run = &restore->dry_run;
@@ -295,10 +310,12 @@ static bool run_fits(struct call *call, struct node_restore *restore)
     const struct footprint *footprint = restore_parts_footprint(dry_run->parts);
     struct footprint_room room = room_of(call, true, dry_run->used_bytes);
     dry_run->has_fit = footprint_fits(footprint, &room);
-    reply_array(call, 3);
+    reply_array(call, 5);
     reply_integer(call, dry_run->has_fit);
     reply_integer(call, (int64_t)(room.base_bytes + footprint->bytes));
     reply_integer(call, (int64_t)footprint_least_bytes(footprint, &room));
+    reply_slot_sizes(call, dry_run->parts, EVICTS_NO_KEY);
+    reply_slot_sizes(call, dry_run->parts, room.eviction);
     restore_parts_destroy(dry_run->parts);
     dry_run->parts = NULL;
     return true;
@@ -341,7 +358,7 @@ static bool run_flush(struct call *call, struct node_restore *restore)
     struct buffer indexes = { 0 };
     stored_write_all(node_of(call)->catalog, &indexes);
     engine_counters(call->engine)->has_flushed_all = true;
-    keyspace_flush_all(call->keyspace, call->access);
+    flush_events_note(call, keyspace_flush_all(call->keyspace, call->access));
     hot_keys_reset(call->engine);
     call_changed(call);
     call_propagate_in(call, -1, 2, (struct bytes[]){ BYTES("FLUSHALL"), BYTES("ASYNC") });

@@ -51,7 +51,12 @@ static const struct tool_option rows[] = {
     { "--cluster-no-record", OPTION_FLAG, FIELD(is_unrecorded), .verbs = FOR(BACKUP) },
     { "--cluster-threshold", OPTION_PERCENT, FIELD(threshold), "<value>", .verbs = FOR(REBALANCE) },
     { "--cluster-weight", OPTION_WEIGHTS, 0, "<value>", .verbs = FOR(REBALANCE) },
-    { "--cluster-replace", OPTION_FLAG, FIELD(replaces), .verbs = MOVING | FOR(IMPORT) },
+    { "--cluster-replace", OPTION_FLAG, FIELD(replaces),
+      .verbs = MOVING | FOR(IMPORT) | FOR(RESTORE) },
+    { "--cluster-database", OPTION_NUMBER, FIELD(database), "<number>", 0, INT32_MAX,
+      .verbs = FOR(RESTORE) },
+    { "--cluster-pattern", OPTION_TEXT, FIELD(pattern), "<value>", .verbs = FOR(RESTORE) },
+    { "--cluster-missing", OPTION_FLAG, FIELD(adds_missing), .verbs = FOR(RESTORE) },
     { "--cluster-flush", OPTION_TEXT, FIELD(flush), "<value>",
       .verbs = FOR(RESTORE) | FOR(STANDBY_FOLLOW) },
     { "--cluster-stopped", OPTION_TEXT, FIELD(stopped), "<value>", .verbs = FOR(RECOVER) },
@@ -86,7 +91,7 @@ const struct tool_option_table cluster_option_table = { OPTION_ROWS(rows) };
 void cluster_options_init(struct cluster_options *options)
 {
     *options = (struct cluster_options){
-        .shards = -1, .replicas = -1, .timeout_ms = 60000, .threshold = 2
+        .shards = -1, .replicas = -1, .database = -1, .timeout_ms = 60000, .threshold = 2
     };
 }
 
@@ -140,6 +145,11 @@ int cluster_options_take(struct cluster_options *options, struct given_options *
     return row->kind == OPTION_WEIGHTS ? take_weights(options, argc, argv) : match.word_count;
 }
 
+bool cluster_options_select_keys(const struct cluster_options *options)
+{
+    return options->database >= 0 || options->pattern != NULL || options->adds_missing;
+}
+
 const char *cluster_options_find_conflict(const struct cluster_options *options)
 {
     if (options->only_primaries && options->only_replicas)
@@ -147,6 +157,11 @@ const char *cluster_options_find_conflict(const struct cluster_options *options)
                "exclusive.";
     if (options->primary_id != NULL && !options->is_replica)
         return "Option --cluster-primary-id requires --cluster-replica.";
+    if (options->adds_missing && options->replaces)
+        return "Options --cluster-missing and --cluster-replace are mutually exclusive.";
+    if (cluster_options_select_keys(options) && (options->flush != NULL || options->aborts))
+        return "Options --cluster-flush and --cluster-abort are for all keys, so they exclude "
+               "--cluster-database, --cluster-pattern and --cluster-missing.";
     return NULL;
 }
 

@@ -21,6 +21,7 @@ struct cluster_options {
     int64_t pipeline; /* the number of keys per MIGRATE; 0: the tool adapts the number itself */
     int64_t keep;     /* how many dated backups to keep; 0: back up into the directory itself */
     int64_t retries;
+    int64_t database; /* the one database to restore; -1: not given */
     double threshold; /* rebalance only if a primary's slot count is off by over this percentage */
     const char *from;
     const char *from_user;
@@ -28,9 +29,11 @@ struct cluster_options {
     const char *to;
     const char *primary_id;
     const char *flush;
+    const char *pattern;       /* restore only the keys that match it */
     const char *since, *level; /* filter the output of `--cluster events` by time and by level */
     const char *stopped; /* --cluster-stopped: a comma-separated list of node ids or addresses */
     bool aborts;
+    bool adds_missing;
     bool asks_from_password;
     bool says_yes;
     bool follows;
@@ -58,6 +61,8 @@ size_t cluster_options_take_words(struct cluster_options *options, size_t argc, 
  * for an unknown option or a missing value, and -1 for an invalid value. */
 int cluster_options_take(struct cluster_options *options, struct given_options *given, size_t argc,
                          char **argv);
+/* Whether a restore is to bring back only some keys. */
+bool cluster_options_select_keys(const struct cluster_options *options);
 /* Returns a message if one option would make the subcommand ignore another, or else NULL. */
 const char *cluster_options_find_conflict(const struct cluster_options *options);
 /* Adds all cluster options to `guess` as possible corrections of a mistyped option. After

@@ -8,11 +8,11 @@
 #include "base/text.h"
 #include "index_format/record.h"
 
-static void warn(struct view *view, struct bytes name, const char *why)
+static void warn(struct console *console, const char *verb, struct bytes name, const char *why)
 {
     struct buffer quoted = { 0 };
     text_append_quoted(&quoted, name);
-    console_print(view->console, CONSOLE_WARNING, "*** Not imported: the search index %.*s. %s\n",
+    console_print(console, CONSOLE_WARNING, "*** Not %s: the search index %.*s. %s\n", verb,
                   (int)quoted.size, quoted.data, why);
     buffer_fini(&quoted);
 }
@@ -21,7 +21,8 @@ static void warn_of_foreign(struct view *view, struct remote_node *source)
 {
     struct resp_value *names = server_try(source, 1, &BYTES("FT._LIST"));
     for (size_t i = 0; names != NULL && i < names->count; i++)
-        warn(view, names->items[i].text, "Repeat its FT.CREATE in the cluster");
+        warn(view->console, "imported", names->items[i].text,
+             "Repeat its FT.CREATE in the cluster");
     resp_value_destroy(names);
 }
 
@@ -36,37 +37,44 @@ static struct remote_node *primary_for(struct view *view, uint32_t db, struct by
 }
 
 /* An index that exists is no error, since INDEXCHECK has found no difference. */
-static bool ask(struct view *view, const struct index_record *record, size_t argc,
-                const struct bytes *argv)
+static bool ask(struct remote_node *primary, const struct index_record *record, const char *verb,
+                size_t argc, const struct bytes *argv)
 {
-    struct remote_node *primary = primary_for(view, record->db, record->argv[0]);
     struct resp_value *reply = server_try(primary, argc, argv);
     bool is_good = reply != NULL && (reply->type != RESP_ERROR ||
                                      bytes_equal(reply->text, BYTES("Index already exists")));
-    if (!is_good) warn(view, record->argv[0], reply != NULL ? reply->text.data : "No reply");
+    if (!is_good)
+        warn(primary->console, verb, record->argv[0],
+             reply != NULL ? reply->text.data : "No reply");
     resp_value_destroy(reply);
     return is_good;
 }
 
-static void create(struct view *view, const struct index_record *record, struct bytes text)
+bool import_index(struct remote_node *primary, const struct index_record *record, struct bytes text,
+                  const char *verb)
 {
+    if (record->verb == INDEX_UNFIT) {
+        warn(primary->console, verb, record->argv[0], "Eir cannot hold it");
+        return false;
+    }
     struct bytes check[] = { BYTES("LOADBACKUP"), BYTES("INDEXCHECK"), text };
     struct bytes *argv = memory_alloc((record->argc + 1) * sizeof(*argv));
     argv[0] = BYTES("FT.CREATE");
     memcpy(argv + 1, record->argv, record->argc * sizeof(*argv));
-    bool is_good =
-        ask(view, record, COUNT_OF(check), check) && ask(view, record, record->argc + 1, argv);
+    bool is_good = ask(primary, record, verb, COUNT_OF(check), check) &&
+                   ask(primary, record, verb, record->argc + 1, argv);
     memory_free(argv);
     for (size_t i = 0; is_good && i < record->alias_count; i++) {
         struct bytes alias[] = { BYTES("FT.ALIASUPDATE"), record->aliases[i], record->argv[0] };
-        is_good = ask(view, record, COUNT_OF(alias), alias);
+        is_good = ask(primary, record, verb, COUNT_OF(alias), alias);
     }
     struct buffer name = { 0 };
     index_record_describe(record, &name);
     if (is_good)
-        console_print(view->console, CONSOLE_PLAIN, "Imported the search index %.*s\n",
-                      (int)name.size, name.data);
+        console_print(primary->console, CONSOLE_PLAIN, "%c%s the search index %.*s\n",
+                      verb[0] - 'a' + 'A', verb + 1, (int)name.size, name.data);
     buffer_fini(&name);
+    return is_good;
 }
 
 void import_indexes(struct view *view, struct remote_node *source)
@@ -78,7 +86,9 @@ void import_indexes(struct view *view, struct remote_node *source)
     for (struct bytes text; index_records_next(&list, &text);) {
         struct index_record record;
         if (!index_record_parse(text, &record)) continue;
-        if (record.db == (uint32_t)view->database) create(view, &record, text);
+        if (record.db == (uint32_t)view->database)
+            (void)import_index(primary_for(view, record.db, record.argv[0]), &record, text,
+                               "imported");
         index_record_fini(&record);
     }
     resp_value_destroy(reply);

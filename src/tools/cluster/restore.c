@@ -11,8 +11,10 @@
 #include "tools/cluster/check.h"
 #include "tools/cluster/left_out.h"
 #include "tools/cluster/restore_indexes.h"
+#include "tools/cluster/restore_keys.h"
 #include "tools/cluster/restore_room.h"
 #include "tools/cluster/restore_send.h"
+#include "tools/cluster/restore_slots.h"
 #include "tools/cluster/verify.h"
 #include "tools/common/plural.h"
 #include <inttypes.h>
@@ -101,6 +103,10 @@ static bool may_flush(struct cluster_restore *restore)
                       "[ERR] %s. To delete all its keys, functions and indexes, restore from a "
                       "directory or file with --cluster-flush %s\n",
                       error, restore->targets.name);
+    if (error != NULL && name == NULL)
+        console_print(restore->console, CONSOLE_PLAIN,
+                      "To bring back some keys and keep the others, use --cluster-database, "
+                      "--cluster-pattern or --cluster-missing.\n");
     return error == NULL && accepts_set_aside(restore);
 }
 
@@ -469,7 +475,7 @@ static bool finish_earlier(struct cluster_restore *restore)
     return open_all(restore, mark);
 }
 
-static bool run_restore(struct cluster_restore *restore)
+static bool open_backup_and_cluster(struct cluster_restore *restore)
 {
     struct backup_source *source = &restore->source;
     const struct cluster_options *options = restore->run->options;
@@ -479,22 +485,20 @@ static bool run_restore(struct cluster_restore *restore)
      * later. */
     source->survey->skips_unsupported = true;
     source->survey->is_relaxed = true; /* allow newer RDB versions; accepts_types checks later */
-    if (source->is_pipe && options->flush != NULL) {
+    if (source->is_pipe && (options->flush != NULL || cluster_options_select_keys(options))) {
         console_print(restore->console, CONSOLE_BAD,
-                      "[ERR] --cluster-flush takes no pipe, which cannot be checked first.\n");
+                      "[ERR] %s takes no pipe, which cannot be checked first.\n",
+                      options->flush != NULL ? "--cluster-flush" : "A restore of some keys");
         return false;
     }
     /* Checking the backup may take long, so the cluster's state is read afterwards. */
     if (!source->is_pipe && (!source_read(source, NULL, NULL) || !accepts_gaps(restore)))
         return false;
-    if (!restore_targets_load(&restore->targets, restore->run)) return false;
-    if (targets_judge(&restore->targets) > RESTORE_MAY_REPEAT && options->flush == NULL)
-        return finish_earlier(restore);
-    if (!may_flush(restore) || !has_databases(restore) || !plan_pinned(restore)) return false;
-    if (!has_rights(restore) || !takes_libraries(restore) || !accepts_types(restore)) return false;
-    if (!restore_indexes_check(&restore->targets, source->survey, restore->flushes)) return false;
-    if (!accepts_new_data(restore) || !restore_room_check(&restore->targets, source)) return false;
+    return restore_targets_load(&restore->targets, restore->run);
+}
 
+static bool load_all(struct cluster_restore *restore)
+{
     console_print(restore->console, CONSOLE_TITLE, ">>> Closing %s to clients, and loading\n",
                   restore->targets.is_cluster ? "the cluster" : "the server");
     struct restore_mark mark;
@@ -503,6 +507,23 @@ static bool run_restore(struct cluster_restore *restore)
     console_print(restore->console, CONSOLE_BAD, "[ERR] The restore has failed%s\n",
                   clean_up(restore));
     return false;
+}
+
+static bool run_restore(struct cluster_restore *restore)
+{
+    struct backup_source *source = &restore->source;
+    const struct cluster_options *options = restore->run->options;
+    if (targets_judge(&restore->targets) > RESTORE_MAY_REPEAT && options->flush == NULL)
+        return finish_earlier(restore);
+    if (!may_flush(restore) || !has_databases(restore) || !plan_pinned(restore)) return false;
+    if (!has_rights(restore) || !takes_libraries(restore) || !accepts_types(restore)) return false;
+    if (!restore_indexes_check(&restore->targets, source->survey, restore->flushes)) return false;
+    if (!accepts_new_data(restore)) return false;
+    bool fits = restore_room_check(&restore->targets, source);
+    int64_t pause_s = restore->targets.pause_s; /* a failed load reads the targets anew */
+    bool is_good = fits && load_all(restore);
+    restore_slots_end_pause(&restore->targets, pause_s);
+    return is_good;
 }
 
 static void print_result(const struct cluster_restore *restore)
@@ -524,6 +545,7 @@ static void print_result(const struct cluster_restore *restore)
     json_integer(json, "indexes", (int64_t)restore->index_count);
     json_integer(json, "skipped_indexes", (int64_t)(survey->index_count - restore->index_count));
     json_integer(json, "shards", (int64_t)restore->targets.count);
+    json_integer(json, "moved_slots", (int64_t)restore->targets.moved_slot_count);
     json_integer(json, "unreachable_replicas", (int64_t)missed);
     console_print(restore->console, CONSOLE_GOOD,
                   "[OK] Restored. Keys: %" PRIu64 " (and %" PRIu64
@@ -547,13 +569,24 @@ int subcommand_restore(struct cluster_run *run)
                      "--cluster-flush\n");
         return 1;
     }
-    bool is_good = options->aborts
-                       ? restore_targets_load(&restore.targets, run) && abort_restore(&restore)
-                       : run_restore(&restore);
-    if (is_good && options->aborts)
-        console_print(restore.console, CONSOLE_GOOD, "[OK] No shard is closed for a restore.\n");
-    else if (is_good)
-        print_result(&restore);
+    if (options->replaces && !cluster_options_select_keys(options)) {
+        console_fail(restore.console,
+                     "[ERR] --cluster-replace needs --cluster-database or --cluster-pattern\n");
+        return 1;
+    }
+    bool is_good;
+    if (options->aborts) {
+        is_good = restore_targets_load(&restore.targets, run) && abort_restore(&restore);
+        if (is_good)
+            console_print(restore.console, CONSOLE_GOOD,
+                          "[OK] No shard is closed for a restore.\n");
+    } else if (cluster_options_select_keys(options)) {
+        is_good =
+            open_backup_and_cluster(&restore) && restore_keys(&restore.targets, &restore.source);
+    } else {
+        is_good = open_backup_and_cluster(&restore) && run_restore(&restore);
+        if (is_good) print_result(&restore);
+    }
     restore_targets_fini(&restore.targets);
     source_fini(&restore.source);
     return is_good ? 0 : 1;

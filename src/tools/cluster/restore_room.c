@@ -5,14 +5,19 @@
  * fit (node/restore/footprint.h). */
 #include "tools/cluster/restore_room.h"
 
+#include "base/memory.h"
 #include "base/number.h"
 #include "os/clock.h"
 #include "os/terminal.h"
 #include "tools/cluster/restore_send.h"
+#include "tools/cluster/restore_slots.h"
 #include "tools/common/plural.h"
 #include <inttypes.h>
 
 #define POLL_US 10000
+/* The planner is paused for a second dry run, which may take this many times as long as the first.
+ */
+#define PAUSE_PER_DRY_RUN 4
 
 static bool refuse(struct restore_targets *targets, const struct restore_target *target,
                    uint64_t bytes, const char *remedy)
@@ -29,6 +34,11 @@ static bool refuse(struct restore_targets *targets, const struct restore_target 
 
 /* ---- the dry run ---- */
 
+static uint64_t backlog_after(const struct target_state *state, uint64_t all)
+{
+    return MIN(state->backlog_max, state->backlog_held + all - MIN(all, state->memory_at_start));
+}
+
 /* A restore fills the backlog, which counts against maxmemory. A node ignores the backlog when it
  * decides whether the backup fits, since the backlog may have been emptier when the backup was
  * taken. So this function only warns, unless eviction would leave no key. `all` and `least` come
@@ -39,7 +49,7 @@ static bool fits_beside_backlog(struct restore_targets *targets,
 {
     const struct target_state *state = &target->state;
     uint64_t keys = all - MIN(all, state->memory_at_start), limit = state->memory_max;
-    uint64_t backlog = MIN(state->backlog_max, state->backlog_held + keys);
+    uint64_t backlog = backlog_after(state, all);
     if (keys == 0 || all + backlog <= limit) return true;
     char size[NUMBER_TEXT_MAX], excess[NUMBER_TEXT_MAX], backlog_size[NUMBER_TEXT_MAX];
     number_print_human(keys, size);
@@ -67,28 +77,56 @@ static bool fits_beside_backlog(struct restore_targets *targets,
     return true;
 }
 
-static bool fits(struct restore_targets *targets, struct restore_target *target)
+/* A primary's reply to LOADBACKUP FITS. */
+struct measure {
+    bool has_fit;
+    uint64_t all, least;
+};
+
+struct measuring {
+    struct measure *measures; /* owned; one for each target */
+    struct slot_sizes sizes;
+    bool lacks_sizes; /* a primary has not told them */
+    uint16_t owners[SLOT_COUNT];
+};
+
+/* Adds a string of LOADBACKUP FITS, which has eight bytes for each slot. */
+static bool add_sizes(const struct resp_value *text, uint64_t sizes[SLOT_COUNT])
+{
+    if (text->type != RESP_BULK || text->text.size != sizeof(uint64_t) * SLOT_COUNT) return false;
+    for (size_t i = 0; i < text->text.size; i++)
+        sizes[i / 8] += (uint64_t)(uint8_t)text->text.data[i] << 8 * (i % 8);
+    return true;
+}
+
+static bool ask_fits(struct restore_targets *targets, struct restore_target *target,
+                     struct measuring *dry_run)
 {
     struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("FITS") };
     struct resp_value *reply = target_ask(targets, target, COUNT_OF(argv), argv);
     if (reply == NULL) return false;
-    bool is_valid = reply->type == RESP_ARRAY && reply->count >= 3;
-    bool has_fit = is_valid && reply->items[0].integer == 1;
-    uint64_t all = is_valid ? (uint64_t)reply->items[1].integer : 0;
-    uint64_t least = is_valid ? (uint64_t)reply->items[2].integer : 0;
+    size_t count = reply->type == RESP_ARRAY ? reply->count : 0;
+    struct measure *measure = &dry_run->measures[target - targets->items];
+    *measure = (struct measure){ 0 };
+    if (count >= 3)
+        *measure =
+            (struct measure){ reply->items[0].integer == 1, (uint64_t)reply->items[1].integer,
+                              (uint64_t)reply->items[2].integer };
+    /* Only for 0.6: its reply ends here. */
+    dry_run->lacks_sizes |= count < 5 || !add_sizes(&reply->items[3], dry_run->sizes.all) ||
+                            !add_sizes(&reply->items[4], dry_run->sizes.kept);
     resp_value_destroy(reply);
-    if (has_fit) return fits_beside_backlog(targets, target, all, least);
-    return refuse(targets, target, all,
-                  least < all ? "let more keys be evicted: too few have an expiry, or are outside noeviction-databases"
-                              : "let maxmemory-policy evict keys");
+    return true;
 }
 
 /* Measures the memory that the keys will take, by a dry run of the restore. Nodes without maxmemory
  * need no measuring, but begin and end the dry run too, so that their connections do not time
  * out. */
-static bool measure(struct restore_targets *targets, struct backup_source *source)
+static bool measure_all(struct restore_targets *targets, struct backup_source *source,
+                        struct measuring *dry_run)
 {
     struct sent_keys keys;
+    memset(&dry_run->sizes, 0, sizeof(dry_run->sizes));
     console_print(targets->console, CONSOLE_TITLE,
                   ">>> Measuring the memory that the keys will take\n");
     TARGETS_EACH(targets, target)
@@ -98,9 +136,63 @@ static bool measure(struct restore_targets *targets, struct backup_source *sourc
     if (!restore_send(targets, source, true, &keys)) return false;
     TARGETS_EACH(targets, target)
     {
-        if (target_needs_dry_run(target) && !fits(targets, target)) return false;
+        if (target_needs_dry_run(target) && !ask_fits(targets, target, dry_run)) return false;
     }
     return true;
+}
+
+static bool accepts_measures(struct restore_targets *targets, const struct measuring *dry_run)
+{
+    TARGETS_EACH(targets, target)
+    {
+        const struct measure *measure = &dry_run->measures[target - targets->items];
+        if (!target_needs_dry_run(target)) continue;
+        if (!measure->has_fit)
+            return refuse(
+                targets, target, measure->all,
+                measure->least < measure->all
+                    ? "evict more: too many keys have no expiry or are in noeviction-databases"
+                    : "let maxmemory-policy evict keys");
+        if (!fits_beside_backlog(targets, target, measure->all, measure->least)) return false;
+    }
+    return true;
+}
+
+/* Whether other slots would save an empty cluster from a refusal, from evicting keys, or from
+ * ending above maxmemory. If so, `dry_run->owners` has them. */
+static bool finds_better_slots(struct restore_targets *targets, const struct backup_source *source,
+                               struct measuring *dry_run)
+{
+    bool is_refused = false, is_over = false;
+    TARGETS_EACH(targets, target)
+    {
+        const struct measure *measure = &dry_run->measures[target - targets->items];
+        if (!target_needs_dry_run(target)) continue;
+        is_refused |= !measure->has_fit;
+        is_over |=
+            measure->all + backlog_after(&target->state, measure->all) > target->state.memory_max;
+    }
+    return (is_refused || is_over) && !dry_run->lacks_sizes && restore_slots_may_move(targets) &&
+           restore_slots_plan(targets, source->manifest, &dry_run->sizes, is_refused,
+                              dry_run->owners);
+}
+
+/* After slots have moved, the nodes measure again: only their own yes lifts maxmemory for the load.
+ */
+static bool fit(struct restore_targets *targets, struct backup_source *source)
+{
+    struct measuring *dry_run = memory_alloc_zero(sizeof(*dry_run));
+    dry_run->measures = memory_alloc_zero(targets->count * sizeof(*dry_run->measures));
+    time_ms began_ms = clock_now_ms();
+    bool is_good = measure_all(targets, source, dry_run);
+    time_ms work_ms = PAUSE_PER_DRY_RUN * (clock_now_ms() - began_ms);
+    if (is_good && finds_better_slots(targets, source, dry_run))
+        is_good = restore_slots_move(targets, dry_run->owners, work_ms) &&
+                  measure_all(targets, source, dry_run);
+    is_good = is_good && accepts_measures(targets, dry_run);
+    memory_free(dry_run->measures);
+    memory_free(dry_run);
+    return is_good;
 }
 
 /* Checks that the backup fits in the target nodes' memory, by a dry run if needed. A backup from a
@@ -110,7 +202,7 @@ bool restore_room_check(struct restore_targets *targets, struct backup_source *s
 {
     bool needs_dry_run = false;
     TARGETS_EACH(targets, target) needs_dry_run |= target_needs_dry_run(target);
-    if (!needs_dry_run || source->is_pipe || measure(targets, source)) return true;
+    if (!needs_dry_run || source->is_pipe || fit(targets, source)) return true;
     bool is_displaced = false;
     TARGETS_EACH(targets, target) is_displaced |= target->is_displaced;
     if (is_displaced)

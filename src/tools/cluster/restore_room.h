@@ -6,8 +6,8 @@
 #include "tools/cluster/source.h"
 #include "tools/cluster/targets.h"
 
-/* Checks that each primary has enough memory for its share of the backup. Call this before the
- * restore closes any primary to clients. */
+/* Checks that each primary has enough memory for its share of the backup. In an empty cluster
+ * it moves slots to that end. Call this before the restore closes any primary to clients. */
 bool restore_room_check(struct restore_targets *targets, struct backup_source *source);
 /* Lets the primaries evict keys during the restore, and waits until they have freed the flushed
  * keys. Call it before sending the backup's first file. */

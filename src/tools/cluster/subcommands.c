@@ -87,6 +87,10 @@ static const struct subcommand_row rows[] = {
       "host:port <directory, tar file, RDB files, or ->",
       "--cluster-flush <id of the cluster whose keys are to be deleted>\n"
       "--cluster-abort\n"
+      "--cluster-database <number of the only database to restore>\n"
+      "--cluster-pattern <pattern of the only keys to restore>\n"
+      "--cluster-missing\n"
+      "--cluster-replace\n"
       "--cluster-timeout <milliseconds to wait for replicas and AOFs>\n" },
     { "standby", subcommand_standby, 1, ANY, false,
       "follow|status|switch|promote|end standby_host:port [active_host:port]",

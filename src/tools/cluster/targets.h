@@ -48,6 +48,8 @@ struct restore_targets {
      * entry node's address. */
     char name[ADDRESS_TEXT_MAX];
     int64_t run_id;
+    size_t moved_slot_count; /* so that the backup fits */
+    int64_t pause_s;         /* for how long the planner was paused for that; 0: it was not */
 };
 
 #define TARGETS_EACH(targets, target)                                                              \
