@@ -98,15 +98,15 @@ static bool may_flush(struct cluster_restore *restore)
         if (name == NULL && target->state.has_keys && !restore_mark_is_closed(&target->state.mark))
             error = restore->targets.is_cluster ? "The cluster has keys" : "The server has keys";
     }
+    if (error != NULL && name == NULL)
+        console_print(restore->console, CONSOLE_PLAIN,
+                      "To bring back some keys and keep the others, use --cluster-database, "
+                      "--cluster-pattern or --cluster-missing.\n");
     if (error != NULL)
         console_print(restore->console, CONSOLE_BAD,
                       "[ERR] %s. To delete all its keys, functions and indexes, restore from a "
                       "directory or file with --cluster-flush %s\n",
                       error, restore->targets.name);
-    if (error != NULL && name == NULL)
-        console_print(restore->console, CONSOLE_PLAIN,
-                      "To bring back some keys and keep the others, use --cluster-database, "
-                      "--cluster-pattern or --cluster-missing.\n");
     return error == NULL && accepts_set_aside(restore);
 }
 

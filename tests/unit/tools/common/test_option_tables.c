@@ -112,7 +112,9 @@ static const struct verb cli_verbs[CLI_VERB_COUNT] = {
                           "--cluster-keep --cluster-retries --cluster-with-users "
                           "--cluster-no-record" },
     [CLI_VERB_VERIFY] = { "--cluster verify d", "" },
-    [CLI_VERB_RESTORE] = { "--cluster restore a:1 d", WAIT "--cluster-flush --cluster-abort" },
+    [CLI_VERB_RESTORE] = { "--cluster restore a:1 d", WAIT "--cluster-flush --cluster-abort "
+                                                           "--cluster-database --cluster-pattern "
+                                                           "--cluster-missing --cluster-replace" },
     [CLI_VERB_STANDBY_FOLLOW] = { "--cluster standby follow a:1", WAIT LOGIN "--cluster-flush" },
     [CLI_VERB_STANDBY_STATUS] = { "--cluster standby status a:1", LOGIN },
     [CLI_VERB_STANDBY_SWITCH] = { "--cluster standby switch a:1", WAIT LOGIN },
