@@ -263,7 +263,7 @@ void info_persistence(struct node *node, struct info_sink *sink)
     const struct info_row rows[] = {
         { "loading", INT(node_is_loading(node) || sink->shows_loading),
           GAUGE("loading_dump_file", "Whether a snapshot is being loaded") },
-        { "async_loading", INT(node->follow->incoming != NULL),
+        { "async_loading", INT(node->follow->incoming != NULL && !node_is_offloaded(node)),
           GAUGE("async_loading", "Whether a full sync is loading while the old data is served") },
         { "current_cow_peak", INT(view.memory_peak) },
         { "current_cow_size", INT(view.memory) },
@@ -275,7 +275,7 @@ void info_persistence(struct node *node, struct info_sink *sink)
     info_add(sink, rows, COUNT_OF(rows));
     print_snapshots(node, sink);
     info_aof(node, sink);
-    if (node_is_loading(node)) print_loading(node, sink);
+    if (node_is_starting(node)) print_loading(node, sink);
     print_restore(node, sink);
     print_snapshot_jobs(node, sink);
 }

@@ -215,6 +215,9 @@ static void print_limit(struct node *node, struct info_sink *sink)
         { "maxmemory", INT(limit), GAUGE("memory_max_bytes", "Value of maxmemory; 0: no limit") },
         { "maxmemory_human", TEXT(human(limit, text)) },
         { "maxmemory_policy", TEXT(policy.data) },
+        { "eir_memory_limit", INT(node_memory_limit(node)),
+          GAUGE("eir_memory_limit_bytes",
+                "Limit in force: maxmemory, or else what data may take of a container; 0: none") },
     };
     info_add(sink, rows, COUNT_OF(rows));
     buffer_fini(&policy);

@@ -258,7 +258,8 @@ static void on_facts(struct cluster *cluster, const struct cluster_event *event)
     bool was_eligible = election_is_eligible(cluster);
     bool was_attached = position_is_attached(cluster);
     cluster->facts = *event->facts;
-    if (!cluster->positions.has_facts && !cluster->facts.is_loading) losses_on_loaded(cluster);
+    bool was_starting = !cluster->positions.has_facts && !before.is_offloaded;
+    if (was_starting && !cluster->facts.is_loading) losses_on_loaded(cluster);
     position_on_facts(cluster);
     /* Voters, and a primary that stops, look for a successor: neither can wait for the next
      * scheduled ping to hear of one. */

@@ -2,6 +2,7 @@
 #include "base/error_text.h"
 #include "base/memory.h"
 #include "commands/bloom.h"
+#include "engine/room.h"
 
 /* Like any write, one of a filter may pass maxmemory by a little. */
 #define OVERRUN_MAX MIB
@@ -46,7 +47,7 @@ const char *bloom_error(const struct call *call, enum bloom_kind kind, enum bloo
                                                     : error_bloom_too_large;
     case BLOOM_NOT_STORABLE: return error_bloom_not_storable;
     case BLOOM_RATE_NOT_KEPT: return error_bloom_rate_not_kept;
-    case BLOOM_NO_MEMORY: return "OOM command not allowed when used memory > 'maxmemory'.";
+    case BLOOM_NO_MEMORY: return engine_oom_error(call->engine);
     case BLOOM_TOO_MANY_HASHES: return error_bloom_too_many_filters;
     case BLOOM_RATE_TOO_LOW:
         return bloom_speaks_valkey(call) ? "ERR false positive degrades to 0 on scale out"

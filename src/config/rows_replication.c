@@ -154,7 +154,7 @@ static const struct config_row rows[] = {
       .preset = "disabled", .words = load_words, .area = CONFIG_AREA_REPLICATION,
       .text = "How a replica loads a full sync: from a file, or directly from the socket.",
       .unused = "a replica always loads from the socket and keeps its old data until the sync is "
-                "complete" },
+                "complete: in memory, or on disk if its container has no room for both" },
     { .name = "repl-mptcp", .kind = &config_bool, CONFIG_FIELD(repl_mptcp), .preset = "no",
       .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_REPLICATION,
       .text = "Connects to the primary by Multipath TCP.",

@@ -35,7 +35,8 @@ static bool poll_at(struct engine *engine, uint64_t ticks)
     struct running_script *script = runner->coroutine.script;
     if (script->ending != NULL) return false;
     if (has_overrun(engine, script))
-        script->ending = error_script_memory;
+        script->ending =
+            engine->settings.is_container_limit ? error_script_container : error_script_memory;
     else if (ticks - runner->slice_ticks >= SLICE_NS)
         fiber_yield(runner->fiber);
     return script->ending == NULL;

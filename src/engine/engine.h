@@ -51,6 +51,7 @@ struct engine_settings {
     int64_t latency_threshold_ms;  /* latency-monitor-threshold; 0: nothing is recorded */
     bool tracks_latency;           /* a histogram for every command */
     size_t memory_max;             /* maxmemory; 0: no limit */
+    bool is_container_limit;       /* `memory_max` comes from the container instead */
     bool may_evict;                /* false: noeviction */
     struct evict_policy evict;     /* which keys go */
     uint64_t evict_budget_ns;      /* of one round; UINT64_MAX: until there is room */

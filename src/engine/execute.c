@@ -325,7 +325,7 @@ static enum executed check_call(struct engine *engine, struct call *call, struct
         return MUST_WAIT;
     }
     bool needs_room = call->entry->flags & (CMD_DENY_OOM | CMD_IS_EXEC | CMD_RUNS);
-    if (needs_room && engine->settings.memory_max > 0) room_check(engine);
+    if (needs_room && room_is_checked(engine)) room_check(engine);
     refusal_find(engine, call, refusal);
     if (refusal->wait != WAIT_NONE && refusal->text[0] == '\0')
         return wait_for_it(engine, session, refusal);

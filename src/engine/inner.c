@@ -4,6 +4,7 @@
 #include "base/error_text.h"
 #include "engine/intercept.h"
 #include "engine/internal.h"
+#include "engine/room.h"
 
 static const char not_allowed[] = "ERR This Valkey command is not allowed from script";
 
@@ -90,7 +91,7 @@ static const char *refused_by_state(const struct engine *engine, uint32_t flags,
     bool may_change = flags & (CMD_WRITE | CMD_MAY_REPLICATE);
     if (flags & CMD_DENY_OOM && engine->room.is_lacking && !inner->has_written &&
         !(inner->flags & INNER_PASSES_MEMORY))
-        return "OOM command not allowed when used memory > 'maxmemory'.";
+        return engine_oom_error(engine);
     if (may_change && inner->flags & INNER_ONLY_READS)
         return "ERR Write commands are not allowed from read-only scripts.";
     if (permit->is_stale && !(flags & CMD_STALE))

@@ -63,6 +63,8 @@ struct propagation_list {
 struct room {
     bool is_lacking;     /* above the limit, and nothing may go: OOM */
     bool is_evicting;    /* still above the limit: the next turn goes on */
+    bool is_distant;     /* a container's limit is too far away for this turn to reach it */
+    bool is_exhausted;   /* see engine_set_exhausted */
     size_t imported;     /* bytes of slot imports that may yet fail: no key goes for them */
     size_t reserved;     /* see engine_reserve_room */
     uint64_t over_since; /* ticks; 0: not above it */
@@ -230,6 +232,11 @@ void own_keys_expire(struct engine *engine, const struct access *access, size_t 
 /* room.c: makes room when there is a limit and it is exceeded, and tells the permit whether there
  * is none. Only called while settings.memory_max is not 0. */
 void room_check(struct engine *engine);
+static inline bool room_is_checked(const struct engine *engine)
+{
+    return engine->settings.memory_max > 0 &&
+           !(engine->room.is_distant && engine->settings.is_container_limit);
+}
 void room_forget(struct engine *engine); /* the limit was lifted */
 
 /* monitor.c */

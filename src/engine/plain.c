@@ -69,7 +69,7 @@ static __attribute__((noinline)) bool has_permission(struct engine *engine,
 /* Keys may be evicted for it. */
 static inline bool has_room(struct engine *engine, const struct command_entry *entry)
 {
-    if (engine->settings.memory_max == 0 || !(entry->flags & CMD_DENY_OOM)) return true;
+    if (!room_is_checked(engine) || !(entry->flags & CMD_DENY_OOM)) return true;
     room_check(engine);
     return !engine->room.is_lacking;
 }

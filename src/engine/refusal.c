@@ -9,10 +9,10 @@
 #include "engine/intercept.h"
 #include "engine/internal.h"
 #include "engine/multi.h"
+#include "engine/room.h"
 #include <stdarg.h>
 #include <stdio.h>
 
-static const char out_of_memory[] = "OOM command not allowed when used memory > 'maxmemory'.";
 static const char too_few_replicas[] = "NOREPLICAS Not enough good replicas to write.";
 
 static void refuse(struct refusal *refusal, const char *text)
@@ -590,7 +590,7 @@ const char *engine_why_no_writes(const struct engine *engine)
     if (permit->misconf != NULL) return permit->misconf;
     if (engine->runner.coroutine.state == COROUTINE_SUSPENDED && now_ms >= busy_from_ms(engine))
         return "BUSY A script has run for longer than busy-reply-threshold.";
-    if (engine->room.is_lacking && !permit->is_loading) return out_of_memory;
+    if (engine->room.is_lacking && !permit->is_loading) return engine_oom_error(engine);
     if (permit->lacks_replicas) return too_few_replicas;
     if (permit->sync == SYNC_LACKS_COPIES) return "NOREPLICAS Too few copies are in sync.";
     if (wait_until_ms(engine, WAIT_CLIENT_PAUSE) > now_ms + 1000) return "CLIENT PAUSE was run.";
@@ -603,7 +603,7 @@ static const char *refused_by_state(const struct engine *engine, const struct se
 {
     const struct permit *permit = &engine->permit;
     bool is_write = flags & CMD_WRITE;
-    if (engine->room.is_lacking && flags & CMD_DENY_OOM) return out_of_memory;
+    if (engine->room.is_lacking && flags & CMD_DENY_OOM) return engine_oom_error(engine);
     /* A transaction that reads and deletes is a pop. */
     bool is_deletion = is_write && !(flags & (CMD_DENY_OOM | CMD_IN_MISCONF | CMD_READ));
     if (permit->misconf != NULL && !permit->is_replica && (is_write || flags & CMD_IN_MISCONF) &&

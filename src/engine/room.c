@@ -1,4 +1,5 @@
-/* Room: keeps the memory in use below maxmemory, by evicting keys or by refusing commands.
+/* Room: keeps the memory in use below maxmemory, by evicting keys or by refusing commands. Without
+ * that option the limit may be a container's (node/core/container.h), for which nothing is evicted.
  *
  * What waits for others does not count (base/memory.h): a replica that hangs or a client that does
  * not read would otherwise push out every key, which frees nothing of what they hold up.
@@ -9,14 +10,22 @@
 #include "engine/room.h"
 
 #include "base/ensure.h"
+#include "base/error_text.h"
 #include "base/memory.h"
 #include "engine/internal.h"
 #include "keyspace/evict.h"
 
 #define KEYS_BETWEEN_CLOCKS 16 /* evicted before the time is read again */
 
+/* CONFIG SET maxmemory may have come since the node last said so. */
+static bool is_exhausted(const struct engine *engine)
+{
+    return engine->room.is_exhausted && engine->settings.is_container_limit;
+}
+
 static size_t memory_over(const struct engine *engine)
 {
+    if (is_exhausted(engine)) return SIZE_MAX;
     size_t limit = engine->settings.memory_max + engine->room.imported;
     size_t used = memory_lasting() + engine->room.reserved;
     return used > limit ? used - limit : 0;
@@ -86,6 +95,9 @@ void room_check(struct engine *engine)
 {
     if (coroutine_is_unfinished(&engine->runner.coroutine)) return;
     engine->room.is_lacking = false;
+    /* Nobody has asked for this limit, so far below it a write must not pay for a check. */
+    engine->room.is_distant = engine->settings.is_container_limit && !engine->room.is_exhausted &&
+                              memory_lasting() < engine->settings.memory_max / 2;
     if (memory_over(engine) == 0) {
         engine->room.is_evicting = false;
         if (engine->room.over_since != 0) note_enough(&engine->room, engine->ticks());
@@ -102,6 +114,18 @@ void engine_reserve_room(struct engine *engine, size_t bytes)
     engine->room.reserved = bytes;
 }
 
+void engine_set_exhausted(struct engine *engine, bool is_exhausted)
+{
+    engine->room.is_exhausted = is_exhausted;
+}
+
+const char *engine_oom_error(const struct engine *engine)
+{
+    return engine->settings.is_container_limit
+               ? error_container_full
+               : "OOM command not allowed when used memory > 'maxmemory'.";
+}
+
 /* During a pause, `is_lacking` is false whatever the policy. */
 static bool has_firm_limit(const struct engine *engine)
 {
@@ -111,7 +135,9 @@ static bool has_firm_limit(const struct engine *engine)
 
 bool engine_lacks_room(const struct engine *engine, size_t slack)
 {
-    return has_firm_limit(engine) && obeys_limit(engine) && memory_over(engine) > slack;
+    /* The kernel kills a replica too. */
+    bool obeys = obeys_limit(engine) || engine->settings.is_container_limit;
+    return has_firm_limit(engine) && obeys && memory_over(engine) > slack;
 }
 
 /* A replica or standby ignores the limit, but needs the room once it is promoted. */

@@ -7,6 +7,12 @@
 /* From now on, so many bytes count as used, since indexes are about to take them. */
 void engine_reserve_room(struct engine *engine, size_t bytes);
 
+/* The process is near its container's limit, whatever its data take. So there is no room. */
+void engine_set_exhausted(struct engine *engine, bool is_exhausted);
+
+/* The error for a command that is refused at the limit. */
+const char *engine_oom_error(const struct engine *engine);
+
 /* Whether this node obeys maxmemory, is above it by more than `slack` bytes, and may evict nothing.
  */
 bool engine_lacks_room(const struct engine *engine, size_t slack);

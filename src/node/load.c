@@ -241,6 +241,8 @@ static void load_slice(struct node *node)
     case LOAD_SNAPSHOT: err = snapshot_slice(node); break;
     case LOAD_NOTHING: err = finish(node, NULL); break;
     case LOAD_OVER:
+    case LOAD_FULL_SYNC:
+    case LOAD_OLD_DATA:
     case LOAD_REFUSED: break;
     }
     if (!err) return;
@@ -266,7 +268,7 @@ void load_begin_services(struct node *node)
 
 static void load_turn(struct node *node)
 {
-    if (!node_is_loading(node)) return;
+    if (!node_is_starting(node)) return;
     load_slice(node);
     /* If loading has just ended, start the services, including replication, in the same turn.
      * Otherwise a client could find a replica acting as a primary. */
@@ -276,7 +278,7 @@ static void load_turn(struct node *node)
 
 static bool load_is_busy(const struct node *node)
 {
-    return node_is_loading(node) && node->load_resumes_ms <= node->clock.now_ms;
+    return node_is_starting(node) && node->load_resumes_ms <= node->clock.now_ms;
 }
 
 const struct service load_service = {

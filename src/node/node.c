@@ -589,10 +589,10 @@ char node_role_letter(const struct node *node)
 
 bool node_is_ready(const struct node *node)
 {
-    return !node_is_loading(node);
+    return !node_is_starting(node);
 }
 
 bool node_needs_patience(const struct node *node)
 {
-    return node_is_loading(node) || node->is_stopping;
+    return node_is_starting(node) || node->is_stopping;
 }

@@ -91,7 +91,7 @@ static void hold_writes(struct node *node)
 /* The core is not told of a stop while the data are loading. */
 static time_ms hand_over_ms(const struct node *node)
 {
-    bool passes_on = bus_group_number(node) != 0 && !node_is_loading(node);
+    bool passes_on = bus_group_number(node) != 0 && !node_is_starting(node);
     return HAND_OVER_MS + (passes_on ? PASS_ON_MS : 0);
 }
 

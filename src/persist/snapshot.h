@@ -209,6 +209,7 @@ struct snapshot_result {
     char server_version[32]; /* of the writer; empty: not told */
     bool is_of_valkey;       /* or of Eir: it has the field valkey-ver */
     int64_t created_s;       /* ctime; 0: not told */
+    int64_t memory_used;     /* used-mem: by its writer; 0: not told */
     bool is_append_base;
     bool has_ended;    /* all of it was read, even if it was then refused */
     bool has_checksum; /* and it is right; false: the writer did not compute it */

@@ -340,6 +340,8 @@ static enum rdb_token aux_take(struct snapshot_reader *reader, struct rdb_cursor
         result->is_of_valkey |= bytes_equal(name, BYTES("valkey-ver"));
     } else if (bytes_equal(name, BYTES("ctime"))) {
         return aux_integer(reader, cursor, "ctime", value, &result->created_s);
+    } else if (bytes_equal(name, BYTES("used-mem"))) {
+        if (number_parse(value, &number) && number > 0) result->memory_used = number;
     } else if (bytes_equal(name, BYTES("aof-base")) || bytes_equal(name, BYTES("aof-preamble"))) {
         enum rdb_token token = aux_integer(reader, cursor, "aof-base", value, &number);
         if (token != RDB_OK) return token;

@@ -16,7 +16,7 @@ bool crashed_load_is_mine(const struct cluster *cluster)
 static void review_mark(struct cluster *cluster)
 {
     struct group *group = cluster->group;
-    bool is_loading = !cluster->positions.has_facts;
+    bool is_loading = !cluster->positions.has_facts && !cluster->facts.is_offloaded;
     if (is_loading == (group->load_mark != LOAD_MARK_NONE)) return;
     group->load_mark = is_loading ? LOAD_MARK_SET : LOAD_MARK_NONE;
     cluster_save_later(cluster);

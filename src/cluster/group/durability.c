@@ -159,6 +159,7 @@ bool group_note_clean_stop(struct cluster *cluster)
 {
     const struct durability *durability = &cluster->group->durability;
     if (in_sync_copies(cluster) == 0 || !durability->is_checked) return false;
+    if (!cluster->facts.has_synced) return false; /* it may have given up what it acknowledged */
     write_record(cluster, own_position(cluster));
     return true;
 }

@@ -142,6 +142,7 @@ struct cluster_facts {
     uint64_t aof_offset; /* the AOF would load to at least this replication offset; 0: unknown */
     bool brings_data;    /* at startup: a newly formed cluster is to begin with this node's data */
     bool is_loading;     /* still loading at startup: the fields about the data are not valid yet */
+    bool is_offloaded;   /* replica: it has freed its data for a full sync, and counts as loading */
     bool is_stopping;    /* SIGTERM was received */
     /* As a primary this node could not persist writes: its AOF cannot be written or synced or has
      * no base yet, or a snapshot has failed. */
@@ -179,7 +180,7 @@ struct cluster_facts {
 /* How full and how busy this node is. The planner asks for it. */
 struct cluster_load {
     uint64_t used_bytes; /* the node's memory use that counts against its limit, `limit_bytes` */
-    /* The node's memory limit: maxmemory, or else 70 % of the container's or machine's memory. */
+    /* Where the node evicts or refuses writes; without such a limit, 70 % of the machine's. */
     uint64_t limit_bytes;
     /* Borrowed: on a primary, SLOT_COUNT estimates of the memory that each slot's keys take. NULL
      * on a replica. Also NULL until the estimates are known; the planner then asks again. */

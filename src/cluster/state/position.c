@@ -117,7 +117,8 @@ void position_on_facts(struct cluster *cluster)
     struct positions *positions = &cluster->positions;
     const struct cluster_facts *facts = &cluster->facts;
     ensure(!facts->link_is_up || !facts->is_in_full_sync);
-    positions->has_facts = !facts->is_loading;
+    positions->has_facts = !facts->is_loading && !facts->is_offloaded;
+    ensure(!facts->is_offloaded || !facts->has_synced);
     if (facts->link_is_up) positions->attachment = ATTACHMENT_SYNCED;
     if (facts->is_in_full_sync) positions->attachment = ATTACHMENT_NONE;
     /* This replica has caught up once it reaches the offset that its primary has announced on the

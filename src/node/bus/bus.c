@@ -167,6 +167,7 @@ static void bus_lead(struct node *node)
 /* Nothing is left of what was synced once: not the keys, and no history to go on with. */
 static void bus_flush(struct node *node)
 {
+    offload_forget(node);
     long_script_forget(node);
     aof_data_replaced(node);
     data_flush(node);
@@ -335,7 +336,7 @@ static void bus_tell(struct node *node, const struct cluster_facts *facts)
 
 void bus_tell_facts(struct node *node)
 {
-    if (node->cluster == NULL || node_is_loading(node)) return;
+    if (node->cluster == NULL || node_is_starting(node)) return;
     struct cluster_facts facts;
     bus_collect_facts(node, &facts);
     feed_find_successor(node, &facts);
@@ -355,7 +356,7 @@ void bus_tell_load(struct node *node, const struct cluster_load *load)
  * replica that takes over, a primary that hands over) hears of it at once. */
 static void bus_tell_changes(struct node *node)
 {
-    if (node->cluster == NULL || node_is_loading(node)) return;
+    if (node->cluster == NULL || node_is_starting(node)) return;
     struct cluster_facts facts;
     bus_collect_facts(node, &facts);
     /* What replicas have acknowledged is told before each heartbeat. Only that one has caught up
@@ -708,7 +709,7 @@ void bus_gap(struct node *node, time_ms gap_ms)
 static void bus_timer(struct node *node)
 {
     if (node->cluster == NULL || cluster_deadline(node->cluster) > node->clock.now_ms) return;
-    if (node_is_loading(node) && bus_group_number(node) == 0) return;
+    if (node_is_starting(node) && bus_group_number(node) == 0) return;
     bus_tell_facts(node);
     struct cluster_event event = bus_event(node, CLUSTER_TIMEOUT);
     bus_step(node, &event);

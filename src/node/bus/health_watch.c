@@ -68,7 +68,7 @@ struct health_watch {
 static void find_own_report(const struct node *node, struct health_report *report)
 {
     *report = (struct health_report){ .kind = PROBLEM_LOADING, .until_ms = TIME_NEVER };
-    if (node_is_loading(node)) return;
+    if (node_is_starting(node)) return;
     cluster_health_report(node->cluster, report);
     report->cannot_save = nodes_conf_error(node) || metadata_file_error(node);
     if (report->kind != PROBLEM_NONE) return;

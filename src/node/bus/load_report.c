@@ -62,13 +62,14 @@ uint64_t load_used_bytes(const struct node *node)
 uint64_t load_machine_limit_bytes(const struct node *node)
 {
     if (node->options.memory_total == 0) return INT64_MAX;
+    if (node->options.is_contained) return container_data_limit(node->options.memory_total);
     return (uint64_t)node->options.memory_total / 100 * LIMIT_PERCENT;
 }
 
 uint64_t load_limit_bytes(const struct node *node)
 {
-    int64_t limit = node->config->maxmemory_bytes;
-    return limit > 0 ? (uint64_t)limit : load_machine_limit_bytes(node);
+    size_t limit = node_memory_limit(node);
+    return limit > 0 ? limit : load_machine_limit_bytes(node);
 }
 
 static bool differs(uint64_t now, uint64_t before, unsigned part)

@@ -105,11 +105,12 @@ void own_stats_gather(const struct node *node, struct node_stats *stats)
 {
     *stats = (struct node_stats){
         .used_bytes = memory_used(),
-        .maxmemory_bytes = (uint64_t)node->config->maxmemory_bytes,
+        .maxmemory_bytes = node_memory_limit(node),
         .key_count = count_keys(node->keyspace),
         .commands_per_s = turns_rate(node, RATE_CLIENT_COMMANDS),
         .uptime_s = (uint32_t)((node->clock.now_ms - node->started.now_ms) / 1000),
-        .evicts = node->config->maxmemory_policy != CONFIG_POLICY_NOEVICTION,
+        .evicts = node->config->maxmemory_policy != CONFIG_POLICY_NOEVICTION &&
+                  !container_sets_limit(node),
         .is_loading = node_is_loading(node),
         .stream = stream_phase_of(node),
         .synced_key_count = count_keys(node->follow->incoming),

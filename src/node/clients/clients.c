@@ -359,7 +359,7 @@ static void clients_take_ready(struct node *node)
 static void clients_create(struct node *node)
 {
     list_init(&node->clients.ended);
-    maxmemory_warn(node, node->options.is_contained);
+    maxmemory_warn(node);
 }
 
 /* Where the certificate may be a relay's, the login waits for the first bytes: that of a member

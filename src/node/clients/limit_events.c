@@ -59,7 +59,7 @@ static void count_refusals(void *context, const char *code, uint64_t count)
 
 static void watch_memory(struct node *node, struct limit_events *watches)
 {
-    int64_t limit = node->config->maxmemory_bytes;
+    int64_t limit = (int64_t)node_memory_limit(node);
     if (limit == 0) return;
     struct keyspace_stats stats;
     keyspace_stats_read(node->keyspace, &stats);
@@ -69,7 +69,11 @@ static void watch_memory(struct node *node, struct limit_events *watches)
     uint64_t refused = 0;
     engine_visit_errors(node->engine, count_refusals, &refused);
     count = take_growth(node, &watches->refused, refused);
-    if (count > 0) node_emit(node, EVENT_MAXMEMORY_REFUSES, .count = count, .total = limit);
+    if (count > 0 && container_sets_limit(node))
+        node_emit(node, EVENT_CONTAINER_FULL, .count = count,
+                  .total = (int64_t)node->options.memory_total);
+    else if (count > 0)
+        node_emit(node, EVENT_MAXMEMORY_REFUSES, .count = count, .total = limit);
 }
 
 static void watch_aof(struct node *node, struct limit_events *watches)

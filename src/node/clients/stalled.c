@@ -29,7 +29,7 @@
 /* Returns the bound on the buffers of all clients, or 0 if there is no bound. */
 static size_t bound_of(const struct node *node)
 {
-    size_t memory_max = (size_t)node->config->maxmemory_bytes;
+    size_t memory_max = node_memory_limit(node);
     return memory_max == 0 ? 0 : MAX(memory_max / BOUND_PART, BOUND_MIN);
 }
 
@@ -150,18 +150,31 @@ static size_t largest_fitting_mib(size_t total)
     return MAX(MIN(by_part, by_bound), total / 2) / MIB;
 }
 
-void maxmemory_warn(const struct node *node, bool is_contained)
+/* Whoever has chosen a policy expects evictions, and is warned. */
+static void log_container_limit(const struct node *node, const char *all, size_t fitting_mib)
+{
+    char limit[NUMBER_TEXT_MAX], text[256];
+    number_print_human(node_memory_limit(node), limit);
+    (void)snprintf(text, sizeof(text),
+                   "The container's memory limit is %s and maxmemory is not set: writes are "
+                   "refused above %s, and no key is evicted. For a cache, set 'maxmemory %zumb' "
+                   "and a maxmemory-policy.",
+                   all, limit, fitting_mib);
+    if (node->config->maxmemory_policy == CONFIG_POLICY_NOEVICTION)
+        log_notice("%s", text);
+    else
+        log_warning("%s", text);
+}
+
+void maxmemory_warn(const struct node *node)
 {
     size_t fitting = largest_fitting_mib(node->options.memory_total);
     size_t memory_max = (size_t)node->config->maxmemory_bytes;
     char all[NUMBER_TEXT_MAX], wanted[NUMBER_TEXT_MAX];
     number_print_human(node->options.memory_total, all);
     number_print_human(memory_max, wanted);
-    if (memory_max == 0 && is_contained)
-        log_warning("The container's memory limit is %s and maxmemory is not set: the kernel "
-                    "kills the server when its data outgrow the limit. 'maxmemory %zumb' leaves "
-                    "room for buffers and for saving.",
-                    all, fitting);
+    if (container_sets_limit(node))
+        log_container_limit(node, all, fitting);
     else if (node->options.memory_total > 0 && memory_max / MIB > fitting)
         log_warning("With maxmemory at %s of %s available, too little is left for buffers and "
                     "for saving: the kernel may kill the server. 'maxmemory %zumb' would fit.",

@@ -12,9 +12,9 @@ void stalled_note_progress(struct node *node, struct link *link);
 /* After a turn, closes stalled clients, largest first, until client buffers fit their limit. */
 void stalled_close_over_bound(struct node *node);
 
-/* At startup: warns if maxmemory is too large for the available memory, or is not set in a
- * container. */
-void maxmemory_warn(const struct node *node, bool is_contained);
+/* At startup: warns if maxmemory is too large for the available memory. If it is not set in a
+ * container, says which limit applies. */
+void maxmemory_warn(const struct node *node);
 
 /* The node's memory, broken down by what it is used for. INFO and MEMORY STATS report it. */
 struct memory_shares {

@@ -300,6 +300,7 @@ static void data_after_clients(struct node *node)
 const struct service data_service = {
     .name = "data",
     SERVICE_FIELD(data),
+    .turn[PHASE_BEFORE_CLIENTS] = container_review,
     .turn[PHASE_KEYSPACE] = data_expire,
     .turn[PHASE_AFTER_CLIENTS] = data_after_clients,
     .deadline = data_deadline,

@@ -12,6 +12,9 @@ enum load_stage {
     LOAD_SNAPSHOT,
     LOAD_NOTHING, /* there are no data to load at startup, but an AOF must be created */
     LOAD_REFUSED, /* loading failed: the process exits without serving partial data */
+    /* These come after the start, and node/repl/offload.c advances them. */
+    LOAD_FULL_SYNC, /* a replica has freed its data, and loads a full sync in their place */
+    LOAD_OLD_DATA,  /* that sync has failed, and the replica loads its data again */
 };
 
 enum stop_kind { STOP_DEFAULT, STOP_SAVE, STOP_NOSAVE };

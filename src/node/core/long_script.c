@@ -57,7 +57,8 @@ void long_script_undo(struct node *node, const char *error)
 void long_script_forget(struct node *node)
 {
     long_script_undo(node, error_script_dataset);
-    if (!node_keyspace_is_consistent(node)) coroutine_discard_aborted(node->engine);
+    if (coroutine_is_unfinished(engine_coroutine(node->engine)))
+        coroutine_discard_aborted(node->engine);
 }
 
 void long_script_drop_later(struct node *node, const struct slot_set *slots)

@@ -133,13 +133,15 @@ void options_engine(const struct node *node, struct engine_settings *settings)
         },
         .latency_threshold_ms = config->latency_monitor_threshold_ms,
         .tracks_latency = config->latency_tracking,
-        .memory_max = (size_t)config->maxmemory_bytes,
+        .memory_max = node_memory_limit(node),
+        .is_container_limit = container_sets_limit(node),
         .is_importing = config->import_mode,
-        .may_evict =
-            config->maxmemory_policy != CONFIG_POLICY_NOEVICTION && !config->import_mode,
+        .may_evict = config->maxmemory_policy != CONFIG_POLICY_NOEVICTION &&
+                     !config->import_mode && !container_sets_limit(node),
         .evict = evict_policy_of(config),
         .evict_budget_ns = evict_budget_ns(config->maxmemory_eviction_tenacity),
-        .replica_ignores_memory = config->replica_ignore_maxmemory,
+        .replica_ignores_memory = container_sets_limit(node) ? config->replica_read_only
+                                                             : config->replica_ignore_maxmemory,
         .dump_is_plain = config->rdbcompression == CONFIG_COMPRESSION_NO,
         .lazy_flush = config->lazyfree_lazy_user_flush,
         .dump_is_unchecked = node->debug->skips_checksums,

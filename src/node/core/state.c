@@ -33,6 +33,16 @@ bool node_is_loading(const struct node *node)
     return node->load_stage != LOAD_OVER;
 }
 
+bool node_is_offloaded(const struct node *node)
+{
+    return node->load_stage == LOAD_FULL_SYNC || node->load_stage == LOAD_OLD_DATA;
+}
+
+bool node_is_starting(const struct node *node)
+{
+    return node_is_loading(node) && !node_is_offloaded(node);
+}
+
 bool stop_wants_save(const struct node *node)
 {
     if (node_is_loading(node)) return false; /* half of the data must not replace all of it */
@@ -47,5 +57,5 @@ bool node_has_keys(const struct node *node)
 
 bool node_keyspace_is_consistent(const struct node *node)
 {
-    return !coroutine_is_unfinished(engine_coroutine(node->engine));
+    return !coroutine_is_unfinished(engine_coroutine(node->engine)) && !node_is_offloaded(node);
 }

@@ -11,6 +11,7 @@
 #include "base/prng.h"
 #include "engine/call.h"
 #include "node/clients/clients.h"
+#include "node/core/container.h"
 #include "node/core/lifecycle.h"
 #include "node/core/links.h"
 #include "node/core/service.h"
@@ -43,6 +44,7 @@ struct node {
     char node_id[NODE_ID_SIZE + 1];
     struct node_clock started;
     size_t memory_at_start;
+    struct container_sample container;
 
     /* These fields help to decide whether the node reports itself ready (readiness.c). */
     time_ms healthy_ms; /* when the cluster was last healthy; 0: never */
@@ -152,13 +154,17 @@ time_ms node_waited_ms(const struct node *node, time_ms since_ms);
  * another pause postpones that time. */
 time_ms node_wait_ends_ms(const struct node *node, time_ms since_ms, time_ms timeout_ms);
 bool node_is_replica(const struct node *node);
+/* Whether the node lacks its data in memory: at its start, or while it is offloaded. */
 bool node_is_loading(const struct node *node);
+/* Whether a replica has freed its data for a full sync, and has none yet (repl/offload.h). */
+bool node_is_offloaded(const struct node *node);
+bool node_is_starting(const struct node *node); /* it loads, and is not offloaded */
 /* Whether the current shutdown ends with a snapshot. */
 bool stop_wants_save(const struct node *node);
 bool node_has_keys(const struct node *node);
 /* False while the keyspace may hold only some of a script's writes: while the script is suspended,
- * and from when it is aborted until a full sync has undone its writes. Nothing may read, change,
- * save or migrate keys then. */
+ * and from when it is aborted until a full sync has undone its writes. Also false while the node is
+ * offloaded. Nothing may read, change, save or migrate keys then. */
 bool node_keyspace_is_consistent(const struct node *node);
 
 #endif

@@ -1,8 +1,8 @@
 /* Gathers the facts for rollback_decide, and saves what it asks for.
  *
- * The snapshot has arrived by then, in a second keyspace, and waits. Nothing here blocks the event
- * loop for long, because the node may be a voter. It tries to save only once, because the shard
- * needs it as a replica. */
+ * The snapshot has arrived by then, in a second keyspace, and waits; or a part of it, if the old
+ * data are offloaded. Nothing here blocks the event loop for long, because the node may be a voter.
+ * It tries to save only once, because the shard needs it as a replica. */
 #include "node/repl/discard.h"
 
 #include "cluster/loss_view.h"
@@ -167,12 +167,15 @@ static bool save(struct node *node, const struct rollback *rollback, uint64_t ow
     else if (has_writes && node_keyspace_is_consistent(node))
         removed_save_snapshot(node, &request);
     else if (has_writes)
-        node_emit(node, EVENT_GIVEN_UP_DATA_DROPPED, .cause = "a script has not finished");
+        node_emit(node, EVENT_GIVEN_UP_DATA_DROPPED,
+                  .cause = node_is_offloaded(node) ? "they are no longer in memory"
+                                                   : "a script has not finished");
     discard_cancel(node);
     return has_writes;
 }
 
-bool discard_prepare(struct node *node, const struct snapshot_result *result, bool has_data)
+bool discard_prepare(struct node *node, const struct snapshot_result *result, bool has_data,
+                     enum discard_stage stage)
 {
     struct discard *discard = state_of(node);
     if (node->cluster == NULL || node->follow->is_from_source) return true;
@@ -191,7 +194,8 @@ bool discard_prepare(struct node *node, const struct snapshot_result *result, bo
     add_records(node, &facts);
     struct rollback rollback = rollback_decide(&facts);
     if (rollback.file == ROLLBACK_ACCEPTED) {
-        node_emit(node, EVENT_GIVEN_UP_DATA_DROPPED, .cause = "cluster-accept-loss is yes");
+        if (stage == DISCARD_IS_FINAL)
+            node_emit(node, EVENT_GIVEN_UP_DATA_DROPPED, .cause = "cluster-accept-loss is yes");
         return true;
     }
     bool has_writes = rollback.file != ROLLBACK_NOTHING;
@@ -199,6 +203,7 @@ bool discard_prepare(struct node *node, const struct snapshot_result *result, bo
         has_writes = save(node, &rollback, result->bytes);
     if (has_writes && (discard->tail != NULL || removed_is_saving(node))) return false;
     discard_cancel(node);
+    if (stage != DISCARD_IS_FINAL) return true;
     if (has_writes && rollback.needs_record) discard->unreported_offset = facts.written_offset;
     if (!has_writes && facts.is_given_up)
         node_emit(node, EVENT_GIVEN_UP_NOTHING_TO_SAVE,
@@ -225,7 +230,7 @@ int64_t discard_take_unreported(struct node *node)
 
 static bool discard_is_busy(const struct node *node)
 {
-    return node->follow->incoming_waits && state_of(node)->tail != NULL;
+    return node->follow->incoming != NULL && state_of(node)->tail != NULL;
 }
 
 const struct service discard_service = {

@@ -15,9 +15,16 @@ struct discard {
     bool TEST_FIELD(plants_silence); /* test bug: writes of a former primary go without a word */
 };
 
-/* Call this in each turn while the snapshot is complete. Returns true when it may replace the data:
- * they need no saving, are saved, or cannot be. */
-bool discard_prepare(struct node *node, const struct snapshot_result *result, bool has_data);
+enum discard_stage {
+    /* The data leave the memory, but come back if the sync fails. So the writes are only saved. */
+    DISCARD_MAY_BE_UNDONE,
+    DISCARD_IS_FINAL, /* their loss is reported too */
+};
+
+/* Call this in each turn, once the snapshot's header has arrived. Returns true when the data may
+ * go: they need no saving, are saved, or cannot be. */
+bool discard_prepare(struct node *node, const struct snapshot_result *result, bool has_data,
+                     enum discard_stage stage);
 /* The full sync has failed, or is no longer wanted. */
 void discard_cancel(struct node *node);
 /* Returns `unreported_offset`, and clears it. */

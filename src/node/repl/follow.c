@@ -203,8 +203,8 @@ void follow_begin_handshake(struct node *node, struct link *link)
 void follow_connected(struct node *node, struct link *link)
 {
     link->is_up = true;
-    if (node->cluster != NULL)
-        node->follow->is_unchecked = true; /* cluster/election/primary_check.c */
+    if (node->cluster != NULL || node_is_offloaded(node))
+        node->follow->is_unchecked = true; /* see begin_handshake_if_checked */
     else
         follow_begin_handshake(node, link);
 }
@@ -249,13 +249,19 @@ static void begin_handshake_with_source(struct node *node)
     if (!has_own_data) follow_begin_handshake(node, link);
 }
 
+/* cluster/election/primary_check.c confirms that the link leads to this node's primary. */
+static bool is_checked(struct node *node, uint64_t connection)
+{
+    return cluster_primary_is_checked(node->cluster, connection) &&
+           login_prepare(node, &node->follow->login, &node->follow->primary_id, LOGIN_REPLICATES);
+}
+
 static void begin_handshake_if_checked(struct node *node)
 {
+    if (node_is_offloaded(node)) return; /* the primary might continue the stream of the old data */
     if (node->follow->is_from_source) begin_handshake_with_source(node);
     uint64_t connection = follow_unchecked_connection(node);
-    if (connection == 0 || !cluster_primary_is_checked(node->cluster, connection)) return;
-    if (!login_prepare(node, &node->follow->login, &node->follow->primary_id, LOGIN_REPLICATES))
-        return;
+    if (connection == 0 || (node->cluster != NULL && !is_checked(node, connection))) return;
     struct link *link = node_link_find(node, connection);
     ensure(link != NULL);
     follow_begin_handshake(node, link);
@@ -269,7 +275,7 @@ void follow_received(struct node *node, struct link *link, struct bytes bytes)
     }
     /* A server speaks first only to refuse, and the refusal is for the log. */
     if (node->follow->is_unchecked) {
-        if (bytes.data[0] != '-' || node->follow->is_from_source) {
+        if (bytes.data[0] != '-' || node->follow->is_from_source || node_is_offloaded(node)) {
             follow_cut(node, link);
             return;
         }
@@ -344,9 +350,15 @@ static void withdraw_if_duplicate(struct node *node)
     if (link != NULL && link->is_up && !node->follow->is_unchecked) follow_cut(node, link);
 }
 
+static bool may_change_data(const struct node *node);
+static void load_held(struct node *node);
+
 void follow_timer(struct node *node)
 {
     withdraw_if_duplicate(node);
+    if (node->follow->offload.is_wanted && may_change_data(node)) offload_make_room(node);
+    offload_turn(node);
+    if (node->follow->incoming_held.size > 0) load_held(node);
     begin_handshake_if_checked(node);
     if (node->follow->incoming != NULL) {
         (void)standby_may_load(node, NULL);
@@ -405,6 +417,12 @@ static bool is_paused(const struct node *node)
     return !view.is_draining;
 }
 
+/* Whether a full sync may replace or free the data now. */
+static bool may_change_data(const struct node *node)
+{
+    return !long_script_is_suspended(node) && !is_paused(node);
+}
+
 void follow_apply(struct node *node)
 {
     struct follow *follow = node->follow;
@@ -451,6 +469,7 @@ bool follow_is_busy(const struct node *node)
 
 void follow_load_begin(struct node *node)
 {
+    ensure(!node_is_offloaded(node));
     node->follow->incoming = data_create_keyspace(node);
     engine_set_loading(node->engine, LOADING_FULL_SYNC, true);
     struct snapshot_reader_options options = reading_options(node, node->follow->incoming);
@@ -471,27 +490,71 @@ void follow_load_drop(struct node *node)
     discard_cancel(node);
     snapshot_reader_destroy(node->follow->incoming_reader);
     node->follow->incoming_reader = NULL;
+    buffer_fini(&node->follow->incoming_held);
+    /* Flushed keys count as garbage until they are freed, and the old data wait for that. */
+    if (node_is_offloaded(node) && node->follow->incoming != NULL)
+        keyspace_flush_all(node->follow->incoming, &(struct access){ 0 });
     node_free_later(node, node->follow->incoming, destroy_keyspace);
     node->follow->incoming = NULL;
     engine_set_loading(node->engine, LOADING_FULL_SYNC, false);
+    offload_undo(node);
 }
 
 /* About 50 microseconds. A turn brings a few milliseconds' worth, and the replica may share its
  * machine with a primary, whose clients would wait that long. */
 #define LOAD_PIECE_BYTES (16 * KIB)
 
-void follow_load_bytes(struct node *node, struct bytes bytes)
+/* The simulator's snapshots are smaller than a piece. */
+static size_t piece_size(const struct node *node)
 {
-    if (node->follow->incoming_failed) return;
-    while (bytes.size > 0 && !node->follow->incoming_failed) {
-        struct bytes piece = bytes_of(bytes.data, MIN(bytes.size, LOAD_PIECE_BYTES));
+    (void)node;
+    return TEST_HOOK(node->follow->offload.tight_at_keys > 0) ? 64 : LOAD_PIECE_BYTES;
+}
+
+/* Returns the bytes for which there is no room yet. */
+static struct bytes load_pieces(struct node *node, struct bytes bytes)
+{
+    struct follow *follow = node->follow;
+    while (bytes.size > 0 && !follow->incoming_failed && offload_has_room(node)) {
+        struct bytes piece = bytes_of(bytes.data, MIN(bytes.size, piece_size(node)));
         bytes = bytes_from(bytes, piece.size);
         size_t consumed;
-        enum err err = snapshot_reader_feed(node->follow->incoming_reader, piece, &consumed);
-        node->follow->incoming_failed = err != ERR_NONE || consumed < piece.size;
+        enum err err = snapshot_reader_feed(follow->incoming_reader, piece, &consumed);
+        follow->incoming_failed = err != ERR_NONE || consumed < piece.size;
         if (node->options.yield != NULL) node->options.yield();
     }
-    test_delay_received(node, snapshot_reader_result(node->follow->incoming_reader)->keys_loaded);
+    test_delay_received(node, snapshot_reader_result(follow->incoming_reader)->keys_loaded);
+    return follow->incoming_failed ? BYTES_EMPTY : bytes;
+}
+
+static void hold_link(struct node *node, bool is_held)
+{
+    struct link *link = node_link_find(node, node->follow->primary_link);
+    if (link == NULL || link->is_held == is_held) return;
+    link->is_held = is_held;
+    node_add_effect(node, is_held ? NODE_HOLD : NODE_UNHOLD)->connection = link->number;
+}
+
+void follow_load_bytes(struct node *node, struct bytes bytes)
+{
+    struct buffer *held = &node->follow->incoming_held;
+    if (node->follow->incoming_failed) return;
+    if (held->size == 0) bytes = load_pieces(node, bytes);
+    if (bytes.size == 0) return;
+    buffer_append(held, bytes);
+    hold_link(node, true);
+}
+
+static void load_held(struct node *node)
+{
+    struct buffer *held = &node->follow->incoming_held;
+    buffer_consume(held, held->size - load_pieces(node, buffer_bytes(held)).size);
+    if (held->size == 0) {
+        buffer_fini(held);
+        hold_link(node, false);
+    } else if (!node->follow->offload.is_wanted && container_is_exhausted(node)) {
+        load_failed(node, "it does not fit into the container's memory limit");
+    }
 }
 
 /* A primary that knows pinned databases has checked that before it sent the snapshot. */
@@ -525,7 +588,7 @@ static struct data_epoch epoch_of_copy(const struct node *node)
 
 void follow_load_end(struct node *node)
 {
-    node->follow->incoming_waits = long_script_is_suspended(node) || is_paused(node);
+    node->follow->incoming_waits = !may_change_data(node) || node->follow->incoming_held.size > 0;
     if (node->follow->incoming_waits) return;
     struct snapshot_reader *reader = node->follow->incoming_reader;
     if (!standby_may_load(node, snapshot_reader_result(reader))) return;
@@ -539,7 +602,9 @@ void follow_load_end(struct node *node)
     }
     const struct snapshot_result *result = snapshot_reader_result(reader);
     if (!fits_pinned_databases(node, result)) return;
-    node->follow->incoming_waits = !discard_prepare(node, result, follow_has_data(node));
+    bool has_data = follow_has_data(node) || offload_keeps_data(node);
+    node->follow->incoming_waits =
+        !offload_has_given_up(node) && !discard_prepare(node, result, has_data, DISCARD_IS_FINAL);
     if (node->follow->incoming_waits) return;
     size_t at = (size_t)snprintf(reason, sizeof(reason), "invalid function library: ");
     if (!scripts_load_libraries(node->scripts, result->libraries, result->library_count,
@@ -556,6 +621,7 @@ void follow_load_end(struct node *node)
     node->follow->last_sync_ms = MAX(node->clock.now_ms - node->follow->incoming_since_ms, 1);
     data_note_load(node, result);
     reading_log_skipped(node, result);
+    offload_forget(node);
     long_script_forget(node);
     commit_on_history_replaced(node);
     aof_data_replaced(node);

@@ -7,6 +7,7 @@
 #include "node/core/shell.h"
 #include "node/repl/discard.h"
 #include "node/repl/last_write.h"
+#include "node/repl/offload.h"
 #include "node/repl/source_record.h"
 #include "types/module_type.h"
 
@@ -52,6 +53,8 @@ struct follow {
      * replacing the node's data yet. */
     bool incoming_waits;
     bool incoming_failed;
+    /* Bytes of the snapshot that wait for memory. Meanwhile the link is not read. */
+    struct buffer incoming_held;
     time_ms incoming_since_ms;
     time_ms last_sync_ms;  /* how long the last successful full sync took; 0: there was none */
     bool has_pending_aux;  /* a service has yet to apply RDB aux fields received in a full sync */
@@ -74,6 +77,7 @@ struct follow {
     int64_t loaded_offset; /* the offset of the files with which this process started, or 0 */
     struct last_write last_write;
     struct discard discard;
+    struct offload offload;
 
     /* State for keeping values from replicas that cannot hold their type (module_types.c). */
     bool may_have_unfit_replica;

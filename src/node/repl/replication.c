@@ -102,6 +102,8 @@ static void repl_destroy(struct node *node)
     session_destroy(node->engine, node->follow->stream_session);
     snapshot_reader_destroy(node->follow->incoming_reader);
     if (node->follow->incoming != NULL) keyspace_destroy(node->follow->incoming);
+    buffer_fini(&node->follow->incoming_held);
+    offload_fini(node);
 }
 
 /* The options borrow their texts from the configuration, so every change concerns them. */
@@ -146,7 +148,10 @@ static time_ms repl_deadline(const struct node *node)
 {
     time_ms primary_ms = primary_deadline(node->primary);
     time_ms replica_ms = replica_deadline(node->replica);
-    return MIN(primary_ms, replica_ms);
+    /* Nothing tells the loop when another thread has freed the old data. */
+    if (node->follow->incoming_held.size > 0) replica_ms = MIN(replica_ms, node->clock.now_ms + 10);
+    time_ms offload_ms = offload_deadline(node);
+    return MIN(primary_ms, MIN(replica_ms, offload_ms));
 }
 
 static void repl_add_facts(const struct node *node, struct cluster_facts *facts,
@@ -167,7 +172,9 @@ static void repl_add_facts(const struct node *node, struct cluster_facts *facts,
     /* What was loaded from disk may lack writes that this node had confirmed. A handshake or the
      * beginning of a full sync does not make that current. */
     facts->link_active_ms = view.has_synced || node->follow->has_been_primary ? view.last_io_ms : 0;
-    facts->has_synced = view.has_synced || node->has_lineage;
+    facts->is_offloaded =
+        node_is_offloaded(node) && !TEST_HOOK(node->follow->offload.plants_position);
+    facts->has_synced = (view.has_synced || node->has_lineage) && !facts->is_offloaded;
     facts->has_diverged = backlog_has_diverged(node->backlog);
     if (config_hides_cluster(node->config))
         facts->brings_data = facts->has_data_files = follow_has_data(node);

@@ -304,7 +304,7 @@ static enum graph_mode mode_of(const struct node *node)
     const struct graph_cache_file *cache = cache_of(node);
     /* A graph that was begun now would keep the one in the file from being taken. */
     if (cache->is_holding || !node->has_begun || node_is_loading(node)) return GRAPHS_HOLD;
-    size_t reserve = (size_t)node->config->maxmemory_bytes / RESERVE_SHARE;
+    size_t reserve = node_memory_limit(node) / RESERVE_SHARE;
     return engine_is_nearly_full(node->engine, reserve) ? GRAPHS_SHRINK : GRAPHS_GROW;
 }
 

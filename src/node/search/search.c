@@ -157,11 +157,14 @@ static void pause_backfills(struct node *node)
 {
     struct search_work *search = search_of(node);
     bool has_backfills = catalog_lag(node->catalog)->backfill_count > 0;
-    size_t slack = MAX((size_t)node->config->maxmemory_bytes / SLACK_PART, SLACK_MIN);
+    size_t slack = MAX(node_memory_limit(node) / SLACK_PART, SLACK_MIN);
     bool must_pause =
         has_backfills && !node_is_loading(node) && engine_lacks_room(node->engine, slack);
     catalog_pause_backfills(node->catalog, must_pause);
-    if (must_pause && !search->has_warned)
+    if (must_pause && !search->has_warned && container_sets_limit(node))
+        log_warning("Building search indexes has paused, since the container's memory limit is "
+                    "near. Their queries fail until you raise it, delete keys or drop an index.");
+    else if (must_pause && !search->has_warned)
         log_warning("Building search indexes has paused, since memory is above maxmemory and no "
                     "key may be evicted. Their queries fail until you raise maxmemory, delete "
                     "keys or drop an index.");
@@ -170,7 +173,7 @@ static void pause_backfills(struct node *node)
 
 static void obey_maxmemory(struct node *node)
 {
-    catalog_set_maxmemory(node->catalog, (size_t)node->config->maxmemory_bytes);
+    catalog_set_maxmemory(node->catalog, node_memory_limit(node));
     pause_backfills(node);
 }
 

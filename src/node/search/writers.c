@@ -30,7 +30,7 @@ static bool has_writers_to_hold(const struct node *node)
 void writers_note_lag(void *context, uint64_t written_id)
 {
     struct node *node = context;
-    size_t reserved_max = (size_t)node->config->maxmemory_bytes / RESERVED_PART;
+    size_t reserved_max = node_memory_limit(node) / RESERVED_PART;
     engine_reserve_room(node->engine, MIN(catalog_lag(node->catalog)->new_bytes, reserved_max));
     if (written_id == 0) return;
     struct session *writer = engine_running_session(node->engine);

@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/number.h"
 #include "node/core/data.h"
 #include "node/core/reading.h"
 #include "node/core/state.h"
@@ -90,12 +91,39 @@ static enum err take_result(struct rdb_load *rdb_load, struct node *node)
     return ERR_NONE;
 }
 
-enum err rdb_load_slice(struct rdb_load *rdb_load, struct node *node, struct file *file)
+/* A process that the kernel kills logs nothing. This is no refusal, because the figure includes the
+ * writer's buffers, and Valkey needs more memory for the same keys. */
+static void warn_if_too_large(struct rdb_load *rdb_load, const struct node *node)
 {
-    enum err err = feed(rdb_load, file, rdb_load_slice_size(node));
+    uint64_t needed = (uint64_t)snapshot_reader_result(rdb_load->reader)->memory_used;
+    size_t total = node->options.memory_total;
+    if (rdb_load->has_warned || !node->options.is_contained || needed <= total / 10 * 9) return;
+    rdb_load->has_warned = true;
+    char needed_text[NUMBER_TEXT_MAX], total_text[NUMBER_TEXT_MAX];
+    number_print_human(needed, needed_text);
+    number_print_human(total, total_text);
+    log_warning("The snapshot's writer used %s of memory, and the container's limit is %s. If the "
+                "kernel kills this server while it loads, raise that limit: maxmemory does not "
+                "apply to loading.",
+                needed_text, total_text);
+}
+
+enum err rdb_load_keys(struct rdb_load *rdb_load, struct node *node, struct file *file)
+{
+    /* The first slice is for the header alone, since a whole one may hold much, compressed. */
+    size_t size = rdb_load_slice_size(node);
+    bool awaits_header = rdb_load->offset == 0 && node->options.is_contained;
+    enum err err = feed(rdb_load, file, awaits_header ? MIN(size, PEEK_SLICE) : size);
+    warn_if_too_large(rdb_load, node);
     test_delay_loaded(node, snapshot_reader_result(rdb_load->reader)->keys_loaded);
     if (err) explain_failure(rdb_load, file, err);
     if (err) reading_log_refused(node, rdb_load->reader);
+    return err;
+}
+
+enum err rdb_load_slice(struct rdb_load *rdb_load, struct node *node, struct file *file)
+{
+    enum err err = rdb_load_keys(rdb_load, node, file);
     if (err || !snapshot_reader_is_complete(rdb_load->reader)) return err;
     return take_result(rdb_load, node);
 }

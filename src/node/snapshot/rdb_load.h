@@ -12,6 +12,7 @@ struct rdb_load {
     struct snapshot_reader *reader;
     uint64_t offset; /* after the load: where the snapshot ends in the file */
     bool is_done;    /* all keys and functions are loaded */
+    bool has_warned; /* that the data may not fit into the container */
     char reason[SNAPSHOT_REASON_SIZE];
 };
 
@@ -19,6 +20,8 @@ void rdb_load_init(struct rdb_load *rdb_load, struct node *node, bool keeps_expi
 void rdb_load_fini(struct rdb_load *rdb_load);
 /* Loads one slice of the snapshot. On an error `reason` says why. */
 NODISCARD enum err rdb_load_slice(struct rdb_load *rdb_load, struct node *node, struct file *file);
+/* The same for the keys alone: the rest stays in the reader's result, and `is_done` is not set. */
+NODISCARD enum err rdb_load_keys(struct rdb_load *rdb_load, struct node *node, struct file *file);
 /* Whether a repair may help a file that failed to load with `err`. If the file is intact, is of a
  * later version, or does not suit the server's configuration, a repair would only lose keys. */
 bool rdb_load_may_be_damaged(const struct rdb_load *rdb_load, enum err err);

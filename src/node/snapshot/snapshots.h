@@ -79,8 +79,8 @@ void snapshots_data_replaced(struct node *node, uint64_t key_count);
 /* Call this when this shard has imported slots. If the node has save points and no AOF, a snapshot
  * becomes due, so that the imported keys reach the disk. */
 void snapshots_slots_imported(struct node *node);
-/* Starts saving an RDB file for replicas at once. The caller ensures that no other snapshot file is
- * being written. */
+/* Starts saving an RDB file at once, for a full sync that waits for it. The caller ensures that no
+ * other snapshot file is being written. */
 void snapshots_save_for_replicas(struct node *node, enum codec strongest,
                                  bool has_older_back_lengths, snapshots_saved then);
 bool snapshots_is_saving(const struct node *node);

@@ -15,21 +15,40 @@ def may_unshare():
     return done.returncode == 0
 
 
+def contain(server, limit):
+    """Shows the server a container's memory limit from its next start on. Nothing enforces the
+    limit, so a test compares it with peak_memory."""
+    script = """mount -t tmpfs none /sys/fs/cgroup && mkdir /sys/fs/cgroup/memory || exit 9
+        echo %d | tee /sys/fs/cgroup/memory.max > /sys/fs/cgroup/memory/memory.limit_in_bytes"""
+    wrap(server, script % limit, "unshare -m")
+    return server
+
+
+def peak_memory(server):
+    """The most bytes that the server's process has had resident."""
+    with open("/proc/%d/status" % server.process.pid, encoding="ascii") as status:
+        return next(int(line.split()[1]) << 10 for line in status if line.startswith("VmHWM:"))
+
+
+def wrap(server, script, prefix):
+    inner = "FOLDER=%s\n%s\nexec $WITH %s \"$@\"" % (shlex.quote(server.folder), script,
+                                                     shlex.quote(eirtest.eir_server()))
+    # Name the script eir-server, because the test library applies EIR_LOOP (the event loop's
+    # back end) only to a program of that name.
+    path = os.path.join(server.folder, "eir-server")
+    with open(path, "w", encoding="utf-8") as file:
+        file.write("#!/bin/sh\nexec %s sh -c %s sh \"$@\"\n" % (prefix, shlex.quote(inner)))
+    os.chmod(path, 0o755)
+    server.program = path
+
+
 class Place(eirtest.TestCase):
     def place_server(self, script, prefix="", **options):
         """A server, not started yet, whose program is a shell script. `script` runs first, with
         $FOLDER set, and then executes the server, through $WITH if that is set. `prefix` is the
         command that runs the script."""
         server = self.new_server(**options)
-        inner = "FOLDER=%s\n%s\nexec $WITH %s \"$@\"" % (shlex.quote(server.folder), script,
-                                                         shlex.quote(eirtest.eir_server()))
-        # Name the script eir-server, because the test library applies EIR_LOOP (the event loop's
-        # back end) only to a program of that name.
-        path = os.path.join(server.folder, "eir-server")
-        with open(path, "w", encoding="utf-8") as file:
-            file.write("#!/bin/sh\nexec %s sh -c %s sh \"$@\"\n" % (prefix, shlex.quote(inner)))
-        os.chmod(path, 0o755)
-        server.program = path
+        wrap(server, script, prefix)
         return server
 
     def save(self, server):

@@ -170,6 +170,8 @@ TEST(the_limit_is_maxmemory_or_most_of_the_machine)
 {
     shell.node->options.memory_total = 1000000000;
     ck_assert_uint_eq(load_limit_bytes(shell.node), 700000000);
+    shell.node->options.is_contained = true;
+    ck_assert_uint_eq(load_limit_bytes(shell.node), 850000000);
     expect("CONFIG SET maxmemory 900000000\r\n", "+OK");
     ck_assert_uint_eq(load_limit_bytes(shell.node), 900000000);
 }

@@ -338,13 +338,15 @@ static const char *warned(const char *options, size_t memory_total, bool is_cont
 TEST(the_start_warns_when_maxmemory_does_not_fit)
 {
     ck_assert_str_eq(warned("", 4 * GIB, false), "");
-    ck_assert_ptr_nonnull(strstr(warned("", 4 * GIB, true), "maxmemory is not set"));
+    ck_assert_str_eq(warned("", 4 * GIB, true), "");
+    const char *cache = "maxmemory-policy allkeys-lru\n";
+    ck_assert_ptr_nonnull(strstr(warned(cache, 4 * GIB, true), "maxmemory is not set"));
     ck_assert_ptr_nonnull(strstr(warning, "'maxmemory 3150mb'"));
     ck_assert_str_eq(warned("maxmemory 3150mb\n", 4 * GIB, true), "");
     ck_assert_ptr_nonnull(strstr(warned("maxmemory 3151mb\n", 4 * GIB, true), "would fit"));
     ck_assert_ptr_nonnull(strstr(warned("maxmemory 4gb\n", 4 * GIB, false), "would fit"));
     /* The maxmemory that the warning suggests allows 64 MiB for client buffers, however little
      * memory there is. */
-    ck_assert_ptr_nonnull(strstr(warned("", 256 * MIB, true), "'maxmemory 160mb'"));
-    ck_assert_ptr_nonnull(strstr(warned("", 64 * MIB, true), "'maxmemory 32mb'"));
+    ck_assert_ptr_nonnull(strstr(warned(cache, 256 * MIB, true), "'maxmemory 160mb'"));
+    ck_assert_ptr_nonnull(strstr(warned(cache, 64 * MIB, true), "'maxmemory 32mb'"));
 }
