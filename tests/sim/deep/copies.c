@@ -59,6 +59,7 @@ node_set copies_living(const struct deep *deep, unsigned group)
     node_set living = 0;
     for (unsigned i = 0; i < deep->copies->sets[group].count; i++) {
         const struct run *run = &deep->copies->sets[group].members[i];
+        if (deep->nodes[run->who].offload.is_empty) continue;
         if (deep_is_up(deep, run->who) && deep->nodes[run->who].incarnation == run->incarnation)
             living |= NODE_BIT(run->who);
     }
@@ -93,7 +94,8 @@ static void check_group(struct deep *deep, unsigned group, node_set among, size_
     node_set members = copies_living(deep, group) | with_disk(deep, group);
     for (node_set left = members & among; left != 0; left &= left - 1) {
         unsigned who = (unsigned)__builtin_ctz(left);
-        if (!deep->nodes[who].has_loaded) continue;
+        /* offloads.c checks that an offloaded node gets the same data back. */
+        if (!deep->nodes[who].has_loaded || node_is_offloaded(deep->nodes[who].node)) continue;
         for (unsigned key = group * KEYS_A_GROUP; key < (group + 1) * KEYS_A_GROUP; key++) {
             struct bytes value = look_value(deep, who, deep->ledger->keys[key]);
             if (linear_is_held(deep, key, value, compared_max)) continue;

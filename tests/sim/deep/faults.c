@@ -220,6 +220,8 @@ const struct fault faults[] = {
       .needs = NEEDS_PROXY | NEEDS_TWO_SHARDS | NEEDS_FIXED_ROLES },
     { "first-message",   fault_first_message,   .weight = 3,
       .needs = NEEDS_PROXY | NEEDS_TWO_SHARDS | NEEDS_FIXED_ROLES },
+    { "offload",         fault_offload,         .weight = 16, .has_points = true,
+      .needs = NEEDS_TIGHT },
     { .name = NULL },
 };
 /* clang-format on */

@@ -56,6 +56,7 @@ enum fault_need {
     NEEDS_PROXY = 1 << 21,
     /* For a scripted scenario: the clients are paused, and have written nothing. */
     NEEDS_NO_KEYS = 1 << 22,
+    NEEDS_TIGHT = 1 << 23, /* replicas must free their old data in a full sync */
 };
 
 struct fault {
@@ -82,6 +83,7 @@ void fault_expect_service(struct deep *deep, unsigned slot, node_set away);
 void fault_change_shard(struct deep *deep, struct episode *episode);
 void fault_files_of_two_shards(struct deep *deep, struct episode *episode);
 void fault_slow_sync(struct deep *deep, struct episode *episode);
+void fault_offload(struct deep *deep, struct episode *episode);
 void fault_old_history(struct deep *deep, struct episode *episode);
 void fault_short_pause(struct deep *deep, struct episode *episode);
 void fault_force_full_syncs(struct deep *deep, unsigned primary, unsigned group);

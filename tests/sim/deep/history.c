@@ -150,6 +150,8 @@ static struct deep_options draw_options(struct prng *prng, const struct history_
         .has_credential = plan->has_credential,
         .has_documents = plan->has_documents,
         .has_queries = plan->has_queries,
+        .is_tight = plan->is_tight,
+        .offloaded_stands = plan->offloaded_stands,
         .restores = plan->restores,
         .discards_silently = plan->discards_silently,
         .keeps_id = plan->keeps_id,

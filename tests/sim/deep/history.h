@@ -31,6 +31,7 @@ struct history_plan {
     bool has_credential;
     bool has_documents;
     bool has_queries;
+    bool is_tight, offloaded_stands;
     bool has_sync_clients;
     bool stays_asynchronous;
     bool restores;

@@ -116,6 +116,12 @@ struct deep_node {
         time_ms unwritten_ms;   /* when it was last a replica, if at that offset; else 0 */
         time_ms synced_ms;      /* when its AOF last ended with a sync */
     } past;
+    struct {                  /* see offloads.c */
+        uint32_t incarnation; /* of the process whose old data are on disk alone; 0: none */
+        uint64_t digest, generation;
+        bool is_empty; /* it has given its data up, and got none since */
+        bool keeps_disk, has_bad_disk; /* the fault leaves the files alone; it makes saves fail */
+    } offload;
     struct node_effects effects;
     struct list queues[QUEUE_COUNT]; /* owned: jobs that have not run */
 };

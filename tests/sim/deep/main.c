@@ -47,6 +47,7 @@ static const char usage[] =
     "  --sync            in consensus mode, with synchronous clients: they must be linearizable\n"
     "  --documents       a quarter of the keys are JSON documents\n"
     "  --queries         clients write hashes and search them; with --proxy also through it\n"
+    "  --tight           replicas free their old data in each full sync, as in a small container\n"
     "  --repeat          run each history twice: the runs must be equal\n"
     "  --reach MARK      fail unless a history reaches this coverage mark; print those that do\n"
     "  --expect TEXT     succeed only if a violation with this text is found\n"
@@ -67,6 +68,8 @@ static const struct plant {
       .switch_offset = offsetof(struct history_plan, keeps_id) },
     { "silent-rollback", NULL, "silent rollback",
       .switch_offset = offsetof(struct history_plan, discards_silently) },
+    { "offloaded-stands", NULL, "offloaded primary",
+      .switch_offset = offsetof(struct history_plan, offloaded_stands) },
     { "snapshot-misses-change", "--plant-picture", "duplicate",
       .switch_offset = offsetof(struct history_plan, snapshot_iterators_miss) },
     { "expired-hold", NULL, "gap in a cut",
@@ -309,6 +312,7 @@ static bool settle_plan(struct run *run)
     unsigned lacks = run->plan.has_sync_clients ? NEEDS_NO_SYNC : NEEDS_SYNC;
     lacks |= run->plan.has_proxy ? NEEDS_NO_SYNC : NEEDS_PROXY;
     if (run->plan.takes_backups) lacks |= NEEDS_NO_BACKUP;
+    if (!run->plan.is_tight) lacks |= NEEDS_TIGHT;
     if (run->plan.restores) lacks |= NEEDS_ITS_KEYS;
     for (size_t i = 0; faults[i].name != NULL; i++)
         if (faults[i].needs & lacks) run->plan.kinds &= ~((uint64_t)1 << i);
@@ -364,6 +368,8 @@ static bool parse(int count, char **words, struct run *run)
             run->plan.has_documents = true;
         else if (strcmp(words[i], "--queries") == 0)
             run->plan.has_queries = true;
+        else if (strcmp(words[i], "--tight") == 0)
+            run->plan.is_tight = true;
         else if (strcmp(words[i], "--repeat") == 0)
             run->repeats = true;
         else if (i + 1 < count && parse_valued(run, words[i], words[i + 1]))
@@ -418,6 +424,8 @@ static void print_current(const struct run *run)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --documents");
     if (run->plan.has_queries)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --queries");
+    if (run->plan.is_tight)
+        size += snprintf(current + size, sizeof(current) - (size_t)size, " --tight");
     if (run->plan.restores)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --restore");
     if (run->plan.moves_in)

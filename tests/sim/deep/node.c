@@ -16,6 +16,7 @@
 #include "node/proxy/internal.h"
 #include "node/repl/follow.h"
 #include "node/search/search.h"
+#include "offloads.h"
 #include "query_client.h"
 #include "rollbacks.h"
 #include "runs.h"
@@ -219,12 +220,14 @@ void node_shell_turn(struct deep *deep, struct deep_node *shell, const struct no
     shell->turn_order = deep->next_order;
     bounds_observe(deep, shell->number);
     rollbacks_before_turn(deep, shell->number);
+    offloads_before_turn(deep, shell->number);
     node_turn(shell->node, clock, inputs, count, &shell->effects);
     bool is_slow = shell->slow_ms > 0 && count > 0 && is_of_client(deep, shell, &inputs[0]);
     if (is_slow) clock.now_ms += shell->slow_ms;
     node_before_send(shell->node, clock, &shell->effects);
     if (shell->node->cluster != NULL) cluster_check_group(shell->node->cluster);
     rollbacks_after_turn(deep, shell->number);
+    offloads_after_turn(deep, shell->number);
     runs_observe(deep, shell->number);
     query_clients_observe(deep, shell->number);
     copies_observe(deep, shell->number);
@@ -420,6 +423,7 @@ void node_shell_create(struct deep *deep, unsigned who)
         return;
     }
     shell->node->follow->discard.plants_silence = deep->options.discards_silently;
+    offloads_attach(deep, who);
     shell->node->proxy->plant = deep->options.proxy_plant;
     if (deep->options.has_queries) query_clients_attach(deep, shell->node);
     search_set_graph_minimum(shell->node, GRAPH_VECTORS_MIN);

@@ -190,7 +190,9 @@ void rollbacks_after_turn(struct deep *deep, unsigned who)
     held->incarnation = 0;
     unsigned primary = look_primary_of(deep, who);
     if (primary == DEEP_NOBODY || !deep->nodes[primary].has_loaded) return;
-    const struct data_epoch *epoch = &backlog_lineage(node->backlog)->epoch;
+    /* A node that could not keep its old data has dropped them before it has any others. */
+    const struct node *synced = offload_has_given_up(node) ? deep->nodes[primary].node : node;
+    const struct data_epoch *epoch = &backlog_lineage(synced->backlog)->epoch;
     if (memcmp(epoch->shard_id, held->lineage.epoch.shard_id, NODE_ID_SIZE) != 0) return;
     const unsigned *numbers = (const unsigned *)(const void *)held->numbers.data;
     for (size_t i = 0; i < held->numbers.size / sizeof(*numbers); i++)

@@ -7,8 +7,10 @@
 #include "look.h"
 #include "node/core/state.h"
 #include "node/proxy/internal.h"
+#include "node/repl/follow.h"
 #include "operator.h"
 #include "scans.h"
+#include "trace.h"
 
 /* The rdb-key-save-delay that makes a full sync slow. A shard has about thirty keys, so the sync
  * takes about six seconds. */
@@ -130,6 +132,84 @@ void fault_slow_sync(struct deep *deep, struct episode *episode)
     if (prng_chance(&deep->prng, 1, 3)) harm_apply(deep, HARM_RESTART, replica);
     deep_heal(deep);
     harm_during_sync(deep, episode->primary, NODE_BIT(episode->primary));
+}
+
+enum offload_step {
+    STEP_SAVING,
+    STEP_FREED,
+    STEP_HALF_SYNCED,
+    STEP_LOADING_OLD_DATA,
+    STEP_SYNCED,
+    STEP_GIVEN_UP, /* the save has failed */
+    OFFLOAD_STEP_COUNT
+};
+
+static bool wants_offload(struct deep *deep, unsigned who)
+{
+    return deep_is_up(deep, who) && (deep->nodes[who].node->follow->offload.is_wanted ||
+                                     node_is_offloaded(deep->nodes[who].node));
+}
+
+static bool is_offloaded(struct deep *deep, unsigned who)
+{
+    return deep_is_up(deep, who) && node_is_offloaded(deep->nodes[who].node);
+}
+
+/* No file can be renamed, so no snapshot gets its name. */
+static void fail_save(struct deep *deep, unsigned replica)
+{
+    deep->nodes[replica].offload.has_bad_disk = true;
+    memory_disk_fail_always(deep_disk(deep, replica), MEMORY_DISK_RENAME, ERR_IO);
+    deep_await(deep, is_offloaded, replica, SYNC_MS);
+    memory_disk_fail_always(deep_disk(deep, replica), MEMORY_DISK_RENAME, ERR_NONE);
+}
+
+static void reach_step(struct deep *deep, enum offload_step step, unsigned replica,
+                       unsigned primary)
+{
+    if (step == STEP_GIVEN_UP) fail_save(deep, replica);
+    deep_await(deep, step == STEP_SAVING ? wants_offload : is_offloaded, replica, SYNC_MS);
+    if (step == STEP_SAVING) deep_run(deep, prng_between(&deep->prng, 0, 30));
+    if (step == STEP_HALF_SYNCED) deep_run(deep, 2000);
+    if (step == STEP_LOADING_OLD_DATA) {
+        operator_ask(deep, primary, "CLIENT KILL TYPE replica");
+        deep_run(deep, 300);
+    }
+    if (step == STEP_SYNCED) deep_await(deep, look_is_attached, replica, SYNC_MS);
+}
+
+/* A replica frees its old data for a full sync. At one step of that, a harm strikes it, or its
+ * primary, or the primary and then the replica. Loading is slow, so that the shard must decide
+ * while the only copy is on disk. */
+void fault_offload(struct deep *deep, struct episode *episode)
+{
+    const unsigned victim_count = 3, step_points = victim_count * HARM_COUNT;
+    unsigned point = episode->point != POINT_ANY
+                         ? episode->point
+                         : (unsigned)prng_below(&deep->prng, OFFLOAD_STEP_COUNT * step_points);
+    unsigned replica = harm_draw_node(deep, look_replicas(deep, episode->primary));
+    episode->is_past_last_step = point / step_points >= OFFLOAD_STEP_COUNT;
+    if (replica == DEEP_NOBODY || episode->is_past_last_step) return;
+    enum offload_step step = point / step_points;
+    enum harm harm = point % HARM_COUNT;
+    unsigned victim = point % step_points / HARM_COUNT;
+    trace_note(deep, "n%u will offload; step %u, victim %u", replica, step, victim);
+    set_sync_speed(deep, NODE_BIT(episode->primary), true);
+    operator_ask(deep, replica, "CONFIG SET key-load-delay %d", SLOW_KEY_US);
+    leave_behind(deep, episode, NODE_BIT(replica));
+    /* That has stopped at the first reply which waits for the AOF. */
+    for (int i = 0; i < 50 && deep->options.has_aof; i++)
+        overrun_backlog(deep, episode->primary, episode->group);
+    deep_heal(deep);
+    deep->nodes[replica].offload.keeps_disk = true;
+    reach_step(deep, step, replica, episode->primary);
+    if (victim > 0) harm_apply(deep, harm, episode->primary);
+    if (victim == 2) deep_run(deep, prng_between(&deep->prng, 0, 3000));
+    if (victim != 1) harm_apply(deep, victim == 0 ? harm : harm_draw(deep), replica);
+    deep_run(deep, harm_draw_duration(deep));
+    set_sync_speed(deep, NODE_BIT(episode->primary), false);
+    if (operator_heal(deep)) operator_ask(deep, replica, "CONFIG SET key-load-delay 0");
+    deep->nodes[replica].offload.keeps_disk = deep->nodes[replica].offload.has_bad_disk = false;
 }
 
 /* The primary and maybe one replica get writes that the other replicas lack, and are cut off while
