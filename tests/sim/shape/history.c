@@ -174,12 +174,18 @@ static void await(struct sim *sim, sim_condition condition, const char *invarian
         sim_fail(sim, invariant, "not within %d ms: %s", PLAN_MS, sim->complaint);
 }
 
+/* Before that, the planner may call a shape reached that new limits let it improve. */
+static void await_reports(struct sim *sim)
+{
+    if (sim->now_us - sim->shape.load_changed_us < REPORT_AGE_US) sim_run(sim, REPORT_AGE_US / MS);
+}
+
 /* Changes the number of shards once more. Any such change must make the shards even,
  * whatever has happened before. */
 static void scale_once_more(struct sim *sim, const struct metadata *metadata)
 {
     unsigned shards = metadata->shape.wanted.shards;
-    if (sim->now_us - sim->shape.load_changed_us < REPORT_AGE_US) sim_run(sim, REPORT_AGE_US / MS);
+    await_reports(sim);
     sim->shape.was_hindered = false;
     sim_scale(sim, sim_leader(sim), shards > 1 ? shards - 1 : 2, -1);
     await(sim, has_reached_shape, "reaches-shape");
@@ -249,6 +255,7 @@ void shape_history_judge(const struct history *history, struct sim *sim, sim_con
     if (lacks_memory_for_slots(sim) && sim_would_shape_fit(sim))
         sim_fail(sim, "fitting-shape", "%s", sim->complaint);
     enlarge_machines(history, sim);
+    await_reports(sim);
     await(sim, has_reached_shape, "reaches-shape");
     const struct metadata *metadata = shape_leaders_metadata(sim);
     if (sim->violation != NULL || metadata == NULL) return;
