@@ -43,6 +43,7 @@ proxy:
   announce: ""
 # Databases that keep all their keys on one shard, for job queues, such as "1-15". They do not depend on
 # proxy.enabled. A pod does not start if one that has keys is added here or removed.
+# Their keys are never evicted, except those of database 0. To choose others, set config.noeviction-databases.
 pinnedDatabases: ""
 
 auth:

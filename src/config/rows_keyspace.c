@@ -36,7 +36,15 @@ static const struct config_row rows[] = {
               "used (lfu), random ones, those that expire soonest (ttl), or none.",
       .more = "The volatile policies evict only keys with a TTL; if there are none, they behave "
               "like noeviction. The lru, lfu and ttl policies choose from a sample of keys: see "
-              "maxmemory-samples." },
+              "maxmemory-samples. No policy evicts keys of noeviction-databases." },
+    { .name = "noeviction-databases", .kind = &config_database_set,
+      CONFIG_FIELD(noeviction_databases), .preset = "", .flags = CONFIG_OURS,
+      .area = CONFIG_AREA_MEMORY,
+      .text = "Databases whose keys are never evicted, as numbers and ranges such as 1-15,20.",
+      .more = "Use it for job queues and locks that share their nodes with a cache. These keys "
+              "still expire, and count towards maxmemory. When no other key can be evicted, "
+              "writes that need memory get OOM in every database. Give all nodes the same "
+              "value." },
     { .name = "maxmemory-samples", .kind = &config_int, CONFIG_FIELD(maxmemory_samples),
       .preset = "5", .min = 1, .max = 64, .area = CONFIG_AREA_MEMORY,
       .text = "Number of keys sampled for each eviction; a higher value is more accurate and "

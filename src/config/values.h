@@ -114,6 +114,7 @@ struct config {
     int64_t maxmemory_bytes; /* 0: no limit */
     enum config_policy maxmemory_policy;
     int64_t maxmemory_scripts_bytes, script_memory_limit_bytes; /* negative: percent of maxmemory */
+    struct database_set noeviction_databases;
     int64_t maxmemory_samples;
     int64_t maxmemory_eviction_tenacity;
     int64_t lfu_log_factor;

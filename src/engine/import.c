@@ -52,15 +52,12 @@ static bool has_room(const struct engine *engine)
     size_t used = memory_lasting();
     if (used <= limit) return true;
     if (!engine->settings.may_evict || used - limit > limit / 4) return false;
-    if (!engine->settings.evict.is_volatile_only) return true;
-    size_t keys = 0, volatile_keys = 0;
-    for (uint32_t db = 0; db < keyspace_database_count(engine->keyspace); db++) {
-        struct keyspace_database_stats stats;
-        keyspace_database_stats_read(engine->keyspace, db, engine->clock.wall_ms, &stats);
-        keys += stats.keys;
-        volatile_keys += stats.volatile_keys;
-    }
-    return keys > 0 && used - limit <= used / keys * volatile_keys;
+    size_t keys = 0;
+    for (uint32_t db = 0; db < keyspace_database_count(engine->keyspace); db++)
+        keys += keyspace_count(engine->keyspace, db);
+    if (keys == 0) return !engine->settings.evict.is_volatile_only;
+    size_t evictable = keyspace_evictable_count(engine->keyspace, &engine->settings.evict);
+    return used - limit <= used / keys * evictable;
 }
 
 void engine_count_imported(struct engine *engine, int64_t bytes)

@@ -32,6 +32,20 @@ static uint64_t score_of(const struct keyspace *keyspace, const struct access *a
     return keyspace_idle_seconds(keyspace, entry, access->wall_ms);
 }
 
+/* ---- Protected databases ---------------------------------------------------------------- */
+
+void keyspace_set_protected(struct keyspace *keyspace, const struct database_set *databases)
+{
+    if (database_set_equal(&keyspace->protected, databases)) return;
+    keyspace->protected = *databases;
+    evict_pool_clear(keyspace->evict_pool); /* some candidates may be protected now */
+}
+
+bool keyspace_is_protected(const struct keyspace *keyspace, uint32_t db)
+{
+    return database_set_contains(&keyspace->protected, db);
+}
+
 /* ---- Sampling --------------------------------------------------------------------------- */
 
 struct sample {
@@ -63,24 +77,32 @@ static void sample_cut(struct sample *sample, struct prng *prng)
     sample->count = MIN(sample->count, sample->wanted);
 }
 
-static size_t eligible_count(const struct database *database, bool is_volatile_only)
+/* A protected database counts as empty, so it costs no sample however many keys it has. */
+static size_t eligible_count(const struct keyspace *keyspace, uint32_t db, bool is_volatile_only)
 {
-    return is_volatile_only ? database->volatile_count : database->count;
+    const struct database *database = keyspace_database(keyspace, db);
+    size_t count = is_volatile_only ? database->volatile_count : database->count;
+    return count == 0 || keyspace_is_protected(keyspace, db) ? 0 : count;
+}
+
+static size_t eligible_total(const struct keyspace *keyspace, bool is_volatile_only)
+{
+    size_t total = 0;
+    for (uint32_t db = 0; db < keyspace->database_count; db++)
+        total += eligible_count(keyspace, db, is_volatile_only);
+    return total;
 }
 
 /* A database that holds keys which may go, each with the chance of its share; NULL: none does. */
 static struct database *random_database(struct keyspace *keyspace, bool is_volatile_only,
                                         uint32_t *db)
 {
-    size_t total = 0;
-    for (uint32_t i = 0; i < keyspace->database_count; i++)
-        total += eligible_count(keyspace_database(keyspace, i), is_volatile_only);
+    size_t total = eligible_total(keyspace, is_volatile_only);
     if (total == 0 || keyspace->hidden_samples >= HIDDEN_SAMPLES_MAX) return NULL;
     uint64_t rank = prng_below(&keyspace->prng, total);
     for (*db = 0;; (*db)++) {
-        struct database *database = keyspace_database(keyspace, *db);
-        size_t count = eligible_count(database, is_volatile_only);
-        if (rank < count) return database;
+        size_t count = eligible_count(keyspace, *db, is_volatile_only);
+        if (rank < count) return keyspace_database(keyspace, *db);
         rank -= count;
     }
 }
@@ -168,6 +190,7 @@ static bool evict_candidate(struct keyspace *keyspace, const struct access *acce
     struct evict_pool *pool = keyspace->evict_pool;
     const struct evict_candidate *best;
     while ((best = evict_pool_take(pool)) != NULL) {
+        ensure(!keyspace_is_protected(keyspace, best->db));
         struct key key =
             keyspace_key_in_slot(keyspace, best->db, best->slot, buffer_bytes(&best->key));
         struct table_cell *cell = gate_cell(keyspace, &key);
@@ -204,6 +227,11 @@ static bool evict_any(struct keyspace *keyspace, const struct access *access,
         evict_entry(keyspace, access, db, slot, sample.found[0]);
         return true;
     }
+}
+
+size_t keyspace_evictable_count(const struct keyspace *keyspace, const struct evict_policy *policy)
+{
+    return eligible_total(keyspace, policy->is_volatile_only);
 }
 
 bool keyspace_evict(struct keyspace *keyspace, const struct access *access,

@@ -20,6 +20,12 @@ struct evict_policy {
     unsigned samples;      /* keys looked at for each one that goes */
 };
 
+/* Follows noeviction-databases: no policy evicts a key of these databases. */
+void keyspace_set_protected(struct keyspace *keyspace, const struct database_set *databases);
+bool keyspace_is_protected(const struct keyspace *keyspace, uint32_t db);
+/* How many keys the policy may evict, in all databases and including those of hidden slots. */
+size_t keyspace_evictable_count(const struct keyspace *keyspace, const struct evict_policy *policy);
+
 /* Deletes one key and tells it as CHANGE_EVICTED. False when there is none that may go. */
 bool keyspace_evict(struct keyspace *keyspace, const struct access *access,
                     const struct evict_policy *policy);

@@ -221,6 +221,7 @@ struct keyspace {
     unsigned hidden_samples;       /* that fell on those in the search for one key to evict */
     uint8_t hidden[SLOT_COUNT / 8];
     struct database_layout layout;
+    struct database_set protected; /* no key of these databases is evicted */
 };
 
 static inline bool slot_is_hidden(const struct keyspace *keyspace, uint32_t slot)

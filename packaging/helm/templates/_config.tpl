@@ -78,6 +78,9 @@ proxy-announce {{ . }}
 {{- end }}
 {{- end }}
 {{- include "eir.databases" (list "cluster-pinned-databases" .Values.pinnedDatabases) }}
+{{- if not (hasKey .Values.config "noeviction-databases") }}
+{{- include "eir.databases" (list "noeviction-databases" (include "eir.queueDatabases" .)) }}
+{{- end }}
 {{- with (.Values.standby).user }}
 standby-user {{ quote . }}
 {{- end }}
@@ -86,6 +89,15 @@ standby-user {{ quote . }}
 {{- include "eir.option" (list $name $value) }}
 {{- end }}
 {{- end }}
+{{- end }}
+
+{{/* The pinned databases except 0, which is left for a cache. */}}
+{{- define "eir.queueDatabases" -}}
+{{- $ranges := list }}
+{{- range splitList "," (toString (default "" .Values.pinnedDatabases)) }}
+{{- if not (regexMatch "^(0+(-0+)?)?$" .) }}{{ $ranges = append $ranges (regexReplaceAll "^0+-" . "1-") }}{{ end }}
+{{- end }}
+{{- join "," $ranges }}
 {{- end }}
 
 {{/* Takes an option's name and its databases, which may be absent, or the number 0. */}}

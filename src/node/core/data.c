@@ -45,7 +45,9 @@ struct keyspace *data_create_keyspace(struct node *node)
         .lfu_decay_minutes = (uint32_t)config->lfu_decay_time_minutes,
         .values = options_value_rules(node),
     };
-    return keyspace_create(&options);
+    struct keyspace *keyspace = keyspace_create(&options);
+    keyspace_set_protected(keyspace, &config->noeviction_databases);
+    return keyspace;
 }
 
 /* A region of memory that was made ready and not needed is given back after this. */

@@ -357,6 +357,8 @@ void options_apply(struct node *node, uint32_t areas)
         keyspace_set_clock(node->keyspace, is_lfu(config) ? KEYSPACE_CLOCK_LFU : KEYSPACE_CLOCK_LRU,
                            (uint32_t)config->lfu_log_factor,
                            (uint32_t)config->lfu_decay_time_minutes);
+    if (areas & CONFIG_AREA_MEMORY)
+        keyspace_set_protected(node->keyspace, &config->noeviction_databases);
     if (areas & (CONFIG_AREA_ENCODING | CONFIG_AREA_MEMORY)) {
         struct value_rules values = options_value_rules(node);
         keyspace_set_value_rules(node->keyspace, &values);

@@ -5,18 +5,23 @@
  * do not, since they may have used less memory when the keys were written. */
 #include "node/restore/footprint.h"
 
-void footprint_add(struct footprint *footprint, uint64_t bytes, bool is_volatile)
+void footprint_add(struct footprint *footprint, uint64_t bytes, enum footprint_key kind)
 {
     footprint->bytes += bytes;
-    if (is_volatile) footprint->volatile_bytes += bytes;
+    if (kind == FOOTPRINT_VOLATILE) footprint->volatile_bytes += bytes;
+    if (kind == FOOTPRINT_PROTECTED) footprint->protected_bytes += bytes;
     footprint->largest_bytes = MAX(footprint->largest_bytes, bytes);
+}
+
+uint64_t footprint_kept_bytes(const struct footprint *footprint, enum footprint_eviction eviction)
+{
+    if (eviction == EVICTS_ANY_KEY) return footprint->protected_bytes;
+    return footprint->bytes - (eviction == EVICTS_VOLATILE_KEYS ? footprint->volatile_bytes : 0);
 }
 
 uint64_t footprint_least_bytes(const struct footprint *footprint, const struct footprint_room *room)
 {
-    if (room->eviction == EVICTS_ANY_KEY) return room->base_bytes;
-    uint64_t evictable = room->eviction == EVICTS_VOLATILE_KEYS ? footprint->volatile_bytes : 0;
-    return room->base_bytes + footprint->bytes - evictable;
+    return room->base_bytes + footprint_kept_bytes(footprint, room->eviction);
 }
 
 bool footprint_fits(const struct footprint *footprint, const struct footprint_room *room)

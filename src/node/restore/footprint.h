@@ -7,9 +7,13 @@
 /* The memory that a set of keys takes. All zero stands for no keys. */
 struct footprint {
     uint64_t bytes;
-    uint64_t volatile_bytes; /* how much of `bytes` is taken by keys that have an expiry */
+    uint64_t volatile_bytes; /* how much of `bytes` is taken by unprotected keys with an expiry */
     uint64_t largest_bytes;  /* the memory of the largest key, with its value */
+    uint64_t protected_bytes; /* how much is taken by keys of noeviction-databases */
 };
+
+/* A key of noeviction-databases is FOOTPRINT_PROTECTED, even if it has an expiry. */
+enum footprint_key { FOOTPRINT_LASTING, FOOTPRINT_VOLATILE, FOOTPRINT_PROTECTED };
 
 enum footprint_eviction { EVICTS_NO_KEY, EVICTS_VOLATILE_KEYS, EVICTS_ANY_KEY };
 
@@ -21,7 +25,9 @@ struct footprint_room {
     enum footprint_eviction eviction;
 };
 
-void footprint_add(struct footprint *footprint, uint64_t bytes, bool is_volatile);
+void footprint_add(struct footprint *footprint, uint64_t bytes, enum footprint_key kind);
+/* Returns the memory of the keys that may not be evicted. */
+uint64_t footprint_kept_bytes(const struct footprint *footprint, enum footprint_eviction eviction);
 /* Returns the least memory that the node takes, when it has evicted all that it may. */
 uint64_t footprint_least_bytes(const struct footprint *footprint,
                                const struct footprint_room *room);

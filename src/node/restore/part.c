@@ -8,6 +8,7 @@
 #include "base/number.h"
 #include "cluster/view.h"
 #include "commands/dump.h"
+#include "keyspace/evict.h"
 #include "node/core/data.h"
 #include "node/core/reading.h"
 #include "node/core/state.h"
@@ -116,7 +117,9 @@ static void measure_key(struct restore_parts *parts, uint32_t db, const struct e
         bytes += TABLE_BYTES_PER_KEY;
     else if (parts->first_keys[slot]++ == 0)
         bytes += TABLE_BYTES_MIN;
-    footprint_add(&parts->footprint, bytes, entry_expiry_ms(entry) != EXPIRY_NONE);
+    enum footprint_key kind = keyspace_is_protected(parts->node->keyspace, db) ? FOOTPRINT_PROTECTED
+                              : entry_expiry_ms(entry) != EXPIRY_NONE ? FOOTPRINT_VOLATILE : FOOTPRINT_LASTING;
+    footprint_add(&parts->footprint, bytes, kind);
 }
 
 static void drop_key(struct keyspace *keyspace, uint32_t db, const struct entry *entry,

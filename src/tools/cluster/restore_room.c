@@ -79,7 +79,7 @@ static bool fits(struct restore_targets *targets, struct restore_target *target)
     resp_value_destroy(reply);
     if (has_fit) return fits_beside_backlog(targets, target, all, least);
     return refuse(targets, target, all,
-                  least < all ? "let maxmemory-policy evict all keys: too few have an expiry"
+                  least < all ? "let more keys be evicted: too few have an expiry, or are outside noeviction-databases"
                               : "let maxmemory-policy evict keys");
 }
 

@@ -99,6 +99,8 @@ static void add_defaults(const struct local_state *state, const struct local_nod
         add_number(argv, "--proxy-port", state->plain_port + node->index);
         words_add(argv, "--cluster-pinned-databases", state->pins_database_0 ? "0-15" : "1-15",
                   (char *)NULL);
+        /* Database 0 is left for a cache, or a maxmemory-policy would have nothing to evict. */
+        words_add(argv, "--noeviction-databases", "1-15", (char *)NULL);
         if (!state->pins_database_0) words_add(argv, "--proxy-split-databases", "0", (char *)NULL);
     }
     if (state->has_tls) {

@@ -144,6 +144,14 @@ class Templates(unittest.TestCase):
         self.assertEqual(re.findall(r".*(?:proxy|pinned).*", config),
                          ["cluster-pinned-databases 0"])
 
+    def test_pinned_databases_other_than_0_are_protected_from_eviction(self):
+        for pinned, config, expected in (
+                ("", {}, []), (0, {}, []), (3, {}, ["3"]), ("0-15", {}, ["1-15"]),
+                ("0,10-20,30", {}, ["10-20,30"]), ("1-15", {"noeviction-databases": "0-3"}, ["0-3"]),
+                ("1-15", {"noeviction-databases": ""}, ['""'])):
+            text = config_of(render(pinnedDatabases=pinned, config=config))
+            self.assertEqual(re.findall(r"noeviction-databases (.*)", text), expected)
+
     def test_prometheus_logs_in_only_with_a_secret_of_its_own(self):
         self.assertNotIn("basicAuth", self.full["ServiceMonitor/eir"]["spec"]["endpoints"][0])
         monitor = render(serviceMonitor={"enabled": True, "loginSecret": "1"})["ServiceMonitor/eir"]

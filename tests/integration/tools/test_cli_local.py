@@ -113,7 +113,8 @@ class Verbs(Local):
         self.local("start", "1")
         with eirtest.Client(self.port + 1) as client:
             self.assertEqual([client.call("CONFIG", "GET", name)[1] for name in (
-                "cluster-pinned-databases", "proxy-split-databases")], [b"1-15", b"0"])
+                "cluster-pinned-databases", "proxy-split-databases", "noeviction-databases")],
+                [b"1-15", b"0", b"1-15"])
 
     def test_a_cluster_survives_a_killed_and_a_paused_primary(self):
         self.local("up")

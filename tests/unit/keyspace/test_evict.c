@@ -214,6 +214,33 @@ START_TEST(any_key_of_any_database_may_go_until_none_is_left)
 }
 END_TEST
 
+static const struct evict_policy all_policies[] = {
+    { EVICT_IDLE, false, 5 }, { EVICT_RARE, false, 5 }, { EVICT_ANY, false, 5 },
+    { EVICT_IDLE, true, 5 },  { EVICT_RARE, true, 5 },  { EVICT_ANY, true, 5 },
+    { EVICT_SOON, true, 5 },
+};
+
+START_TEST(no_policy_evicts_a_key_of_a_protected_database)
+{
+    const struct evict_policy *policy = &all_policies[_i];
+    for (size_t i = 0; i < KEYS; i++) put(1, i, access.wall_ms + 900000);
+    access.wall_ms += 500000;
+    evict(policy, 1); /* the best candidates in the pool are of database 1 now */
+    for (size_t i = 0; i < 10; i++) put(2, i, access.wall_ms + 900000);
+    struct database_set protected = { 0 };
+    database_set_add(&protected, 1);
+    keyspace_set_protected(keyspace, &protected);
+    ck_assert(keyspace_is_protected(keyspace, 1) && !keyspace_is_protected(keyspace, 2));
+    ck_assert_uint_eq(keyspace_evictable_count(keyspace, policy), 10);
+    evict(policy, 10);
+    ck_assert(!keyspace_evict(keyspace, &access, policy));
+    ck_assert_uint_eq(keyspace_count(keyspace, 1), KEYS - 1);
+
+    keyspace_set_protected(keyspace, &(struct database_set){ 0 });
+    evict(policy, KEYS - 1);
+}
+END_TEST
+
 static TCase *with_tests(TCase *tests)
 {
     tcase_set_timeout(tests, 120);
@@ -225,6 +252,8 @@ static TCase *with_tests(TCase *tests)
     tcase_add_loop_test(tests, a_rare_key_with_the_latest_expiry_is_found, 0, 2);
     tcase_add_loop_test(tests, only_keys_that_end_go_where_the_policy_says_so, 0, 9);
     tcase_add_loop_test(tests, any_key_of_any_database_may_go_until_none_is_left, 0, 2);
+    tcase_add_loop_test(tests, no_policy_evicts_a_key_of_a_protected_database, 0,
+                        COUNT_OF(all_policies));
     return tests;
 }
 

@@ -27,6 +27,9 @@ static const struct {
     { { 90000, 83900, 10 }, 0, EVICTS_VOLATILE_KEYS, true },
     { { 90000, 83899, 10 }, 0, EVICTS_VOLATILE_KEYS, false },
     { { 90000, 0, 10 }, 0, EVICTS_ANY_KEY, true },
+    /* No policy evicts the keys of noeviction-databases. */
+    { { 90000, 0, 10, 6100 }, 0, EVICTS_ANY_KEY, true },
+    { { 90000, 0, 10, 6101 }, 0, EVICTS_ANY_KEY, false },
 };
 
 TEST_LOOP(what_cannot_be_evicted_must_fit_but_for_the_last_write, 0, COUNT_OF(rows))
