@@ -80,8 +80,8 @@ static void count_cost(struct engine *engine, const struct batch_item *item, siz
     if (slot_samples_count(&engine->batch.samples, cost)) batch_item_sample(engine, item, cost);
 }
 
-/* The long way, measured by itself. */
-static void run_long(struct engine *engine, struct batch_item *item)
+/* The long way, measured by itself. Out of line, so that it takes no registers from batch_run. */
+static __attribute__((noinline)) void run_long(struct engine *engine, struct batch_item *item)
 {
     struct feed *feed = item->feed;
     const struct keyspace *keyspace = engine->keyspace;

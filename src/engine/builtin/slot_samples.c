@@ -7,7 +7,7 @@
  * to the CPU time that the measured ones leave unexplained.
  *
  * The interval between samples follows the load, so that each second has about as many of them on
- * an idle node as on a busy one. */
+ * a lightly loaded node as on a busy one. */
 #include "engine/builtin/slot_samples.h"
 
 #include "base/memory.h"
@@ -17,7 +17,9 @@
 /* That makes 2,000 samples in all. A slot with 5 % of the time has 100 of them, so its standard
  * error is a tenth. */
 #define SAMPLES_PER_SECOND 200
-#define INTERVAL_MIN       COST_OF_READ
+/* A sample takes some 500 instructions. At this distance that is a third of a percent of those of
+ * the requests, however few these are. From 4 % of a core on, a second has all its samples. */
+#define INTERVAL_MIN ((int64_t)32 * COST_OF_READ)
 /* The main thread also saves snapshots and expires keys. Beyond this factor, unexplained time is
  * taken for such work, or a single GET would be blamed for a whole BGSAVE. */
 #define SCALE_MAX 8.0
