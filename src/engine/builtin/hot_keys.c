@@ -1,36 +1,26 @@
-/* HOTKEYS. The sampled keys of a window are counted by the algorithm of Misra and Gries: when all
- * counters are taken, a new key lowers each of them by one. That bounds the memory, costs O(1) for
- * a sample on average, and never makes a key look hotter than its samples say. A count is too low
- * by at most the number of samples divided by the number of counters.
+/* HOTKEYS. The sampled keys of a window are counted in a summary of heavy hitters. That bounds the
+ * memory, and never makes a key look hotter than its samples say.
+ *
+ * The samples of slot_samples.c cannot serve here: they are drawn by cost, and have only the first
+ * key of a request, while Valkey's options ask for a share of all accesses in a window.
  *
  * It observes calls, so it also sees what scripts and transactions do, and no refused request.
  * Like every observer it turns the fast path off while it is on, and costs nothing otherwise. */
 #include "engine/builtin/hot_keys.h"
 
+#include "base/heavy_hitters.h"
 #include "base/memory.h"
-#include "base/number_map.h"
 #include "engine/internal.h"
-#include <stdlib.h>
 
 /* How many keys are counted beyond the number of hot keys to report. This many are enough to find
  * any key that has a thousandth of the samples, however few keys are reported. */
-#define COUNTERS_SPARE 1024
-
-struct key_counter {
-    uint64_t id; /* identifies the sampled key; made from its secret hash and database number */
-    uint64_t count;
-    uint32_t db;
-    uint32_t name_size;
-    char name[];
-};
+#define COUNTERS_SPARE 2048
 
 struct hot_keys {
     struct hot_keys_options options;
     struct prng prng;
-    time_ms end_ms;                /* when the current sampling window ends; 0: none has begun */
-    struct key_counter **counters; /* the counters of sampled keys; array and counters are owned */
-    uint32_t count, capacity;
-    struct number_map by_id;
+    time_ms end_ms; /* when the current sampling window ends; 0: none has begun */
+    struct heavy_hitters counters;
     struct hot_key *report; /* the last sampling window's hot keys; owned, with their names */
     size_t report_count;
     uint64_t samples; /* the number of samples taken in the current sampling window */
@@ -41,9 +31,7 @@ struct hot_keys {
 
 static void counters_clear(struct hot_keys *hot)
 {
-    while (hot->count > 0) memory_free(hot->counters[--hot->count]);
-    number_map_fini(&hot->by_id);
-    hot->by_id = (struct number_map){ 0 };
+    heavy_hitters_fini(&hot->counters);
     hot->samples = 0;
 }
 
@@ -53,22 +41,13 @@ static void report_truncate(struct hot_keys *hot, size_t count)
         memory_free((char *)hot->report[--hot->report_count].name.data);
 }
 
-static int by_count(const void *a, const void *b)
-{
-    const struct key_counter *left = *(struct key_counter *const *)a,
-                             *right = *(struct key_counter *const *)b;
-    if (left->count != right->count) return left->count > right->count ? -1 : 1;
-    return bytes_compare(bytes_of(left->name, left->name_size),
-                         bytes_of(right->name, right->name_size));
-}
-
 static void report_counters(struct hot_keys *hot)
 {
     ensure(hot->report_count == 0);
-    qsort((void *)hot->counters, hot->count, sizeof(void *), by_count);
+    heavy_hitters_sort(&hot->counters);
     uint64_t divisor = hot->options.sampling_percent * (uint64_t)hot->options.window_ms;
-    for (uint32_t i = 0; i < MIN(hot->count, hot->options.top_count); i++) {
-        const struct key_counter *counter = hot->counters[i];
+    for (uint32_t i = 0; i < MIN(hot->counters.count, hot->options.top_count); i++) {
+        const struct heavy_hitter *counter = hot->counters.items[i];
         char *name =
             memcpy(memory_alloc(counter->name_size + 1), counter->name, counter->name_size);
         hot->report[hot->report_count++] = (struct hot_key){
@@ -95,37 +74,11 @@ static void advance(struct hot_keys *hot, time_ms now_ms)
 
 /* --- counting ---------------------------------------------------------------------------- */
 
-static void counters_lower(struct hot_keys *hot)
-{
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < hot->count; i++) {
-        struct key_counter *counter = hot->counters[i];
-        if (--counter->count > 0) {
-            hot->counters[kept++] = counter;
-            continue;
-        }
-        number_map_remove(&hot->by_id, counter->id);
-        memory_free(counter);
-    }
-    hot->count = kept;
-}
-
 static void count_key(struct hot_keys *hot, const struct key *key)
 {
-    uint64_t id = key->hash + key->db * 0x9e3779b97f4a7c15u;
-    struct key_counter *counter = number_map_find(&hot->by_id, id);
+    struct bytes name = bytes_of(key->bytes.data, MIN(key->bytes.size, (size_t)HOT_KEY_NAME_MAX));
+    heavy_hitters_add(&hot->counters, &(struct weighted_name){ key->hash, key->db, name, 1 });
     hot->samples++;
-    if (counter != NULL) {
-        counter->count++;
-    } else if (hot->count == hot->capacity) {
-        counters_lower(hot);
-    } else {
-        size_t size = MIN(key->bytes.size, (size_t)HOT_KEY_NAME_MAX);
-        counter = hot->counters[hot->count++] = memory_alloc(sizeof(*counter) + size);
-        *counter = (struct key_counter){ .id = id, .count = 1, .db = key->db, .name_size = size };
-        if (size > 0) memcpy(counter->name, key->bytes.data, size);
-        number_map_put(&hot->by_id, id, counter);
-    }
 }
 
 /* Whether each key of the command counts as an access in the hot-key statistics. For DEL and UNLINK
@@ -187,7 +140,6 @@ static void hot_keys_destroy(struct hot_keys *hot)
 {
     counters_clear(hot);
     report_truncate(hot, 0);
-    memory_free((void *)hot->counters);
     memory_free(hot->report);
     memory_free(hot);
 }
@@ -199,8 +151,7 @@ static void set_options(struct hot_keys *hot, struct hot_keys_options options)
     report_truncate(hot, options.top_count);
     hot->end_ms = 0;
     hot->options = options;
-    hot->capacity = COUNTERS_SPARE + 2 * options.top_count;
-    hot->counters = memory_realloc((void *)hot->counters, hot->capacity * sizeof(void *));
+    hot->counters.capacity = COUNTERS_SPARE + 4 * options.top_count;
     hot->report = memory_realloc(hot->report, options.top_count * sizeof(*hot->report));
 }
 
