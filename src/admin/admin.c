@@ -8,6 +8,7 @@ const struct node_rows admin_rows[] = {
     { .rows = config_rows },
     { .rows = info_rows },
     { .rows = memory_rows },
+    { .rows = usage_rows },
     { .rows = debug_rows },
     { .rows = cluster_rows, .create_alone = cluster_rows_create_alone },
     { .rows = trim_slots_rows, .is_replayed = true },

@@ -7,7 +7,9 @@
 #include "node/aof/aof.h"
 #include "node/clients/stalled.h"
 #include "node/core/defrag.h"
+#include "node/core/load_limit.h"
 #include "node/core/state.h"
+#include "node/core/usage_meter.h"
 #include "node/migrate/migrate.h"
 #include "node/stop.h"
 #include "script/scripts.h"
@@ -209,12 +211,19 @@ static void print_limit(struct node *node, struct info_sink *sink)
     struct buffer policy = { 0 };
     config_print(node->config, BYTES("maxmemory-policy"), &policy);
     buffer_append_byte(&policy, 0);
-    uint64_t limit = (uint64_t)node->config->maxmemory_bytes;
+    uint64_t limit = (uint64_t)node->config->maxmemory_bytes, load_limit = load_limit_bytes(node);
     char text[NUMBER_TEXT_MAX];
     const struct info_row rows[] = {
         { "maxmemory", INT(limit), GAUGE("memory_max_bytes", "Value of maxmemory; 0: no limit") },
         { "maxmemory_human", TEXT(human(limit, text)) },
         { "maxmemory_policy", TEXT(policy.data) },
+        { "eir_memory_limit", INT(load_limit == INT64_MAX ? 0 : load_limit),
+          GAUGE("eir_memory_limit_bytes",
+                "The memory that data may fill: maxmemory, or else most of the machine's; 0: "
+                "unknown") },
+        { "eir_memory_unevictable", INT(usage_unevictable_bytes(node)),
+          GAUGE("eir_memory_unevictable_bytes",
+                "An estimate of the memory in use that eviction cannot free") },
     };
     info_add(sink, rows, COUNT_OF(rows));
     buffer_fini(&policy);

@@ -11,6 +11,7 @@ extern const struct command debug_rows[];
 extern const struct command info_rows[];
 extern const struct command memory_rows[];
 extern const struct command trim_slots_rows[];
+extern const struct command usage_rows[];
 
 /* The CLUSTER table for standalone mode, owned by the caller. It refuses all but CLUSTER
  * KEYSLOT. */

@@ -1,7 +1,8 @@
 /* The rights of a visitor of http-port.
  *
- * The name of an index often is that of a tenant. So a visitor gets the names that FT._LIST would
- * give it, unless it is on the node's own machine, where it counts as the operator.
+ * The name of an index, a hash tag or a key prefix often is that of a tenant. So a visitor gets no
+ * names that FT._LIST or USAGE would not give it, unless it is on the node's own machine, where it
+ * counts as the operator.
  *
  * A wrong login is no error. A reverse proxy passes on the login that it has checked itself, and
  * monitoring must not go blind when a password changes. */
@@ -43,15 +44,26 @@ static const struct acl_user *find_user(struct node *node, struct bytes login)
     return engine_acl(node->engine)->default_user;
 }
 
+/* If rename-command has renamed or removed a command, no visitor is known to have it. */
+static const struct command_entry *find_command(const struct node *node, struct bytes name)
+{
+    return command_table_find(acl_terms_of(node->engine).table, name);
+}
+
+static bool reads_all_by(const struct acl_user *user, const struct command_entry *entry)
+{
+    struct acl_prefix_right right = { entry, ACL_EVERY_DATABASE, &BYTES(""), 1, ACL_READS };
+    return user != NULL && entry != NULL && acl_user_has_right(user, &right);
+}
+
 struct visitor visitor_of(struct node *node, bool is_local, struct bytes login)
 {
-    if (is_local) return (struct visitor){ .may_name_all = true };
-    /* If rename-command has renamed or removed FT._LIST, no visitor is known to have it. */
-    struct visitor visitor = { .list = command_table_find(acl_terms_of(node->engine).table,
-                                                          BYTES("ft._list")) };
-    if (visitor.list != NULL) visitor.user = find_user(node, login);
-    struct acl_prefix_right right = { visitor.list, ACL_EVERY_DATABASE, &BYTES(""), 1, ACL_READS };
-    visitor.may_name_all = visitor.user != NULL && acl_user_has_right(visitor.user, &right);
+    if (is_local) return (struct visitor){ .may_name_all = true, .may_name_keys = true };
+    struct visitor visitor = { .list = find_command(node, BYTES("ft._list")) };
+    const struct acl_user *user = find_user(node, login);
+    if (visitor.list != NULL) visitor.user = user;
+    visitor.may_name_all = reads_all_by(user, visitor.list);
+    visitor.may_name_keys = reads_all_by(user, find_command(node, BYTES("usage")));
     return visitor;
 }
 

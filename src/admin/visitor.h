@@ -12,6 +12,7 @@ struct node;
 /* It borrows from the node until users change. A zeroed one has no rights. */
 struct visitor {
     bool may_name_all;                /* it may learn the name of every index in the cluster */
+    bool may_name_keys;               /* it may learn all hash tags and key prefixes */
     const struct acl_user *user;      /* NULL: it has no user's rights */
     const struct command_entry *list; /* FT._LIST */
 };

@@ -77,6 +77,9 @@ static const struct {
         "Replica %n has more data than its maxmemory allows",
         "Raise its maxmemory to that of its primary. After a failover it would evict keys or "
         "refuse writes" },
+    [PROBLEM_NEARLY_FULL] = { "nearly-full", WEIGHT_WARNING,
+        "Primary %n is nearly full of data that it cannot evict",
+        "Delete keys, add memory or add a shard. " HEALTH_SEE_USAGE },
     [PROBLEM_NO_CLUSTER] = { "no-cluster", WEIGHT_CAUSE, "%t",
         "Form a cluster, or let this node join one" },
     [PROBLEM_REMOVED] = { "removed", WEIGHT_CAUSE, "Node %n was removed from the cluster",

@@ -9,6 +9,8 @@
 /* In the text of a remedy, this placeholder stands for the address of any node, so that all nodes
  * give the same text. */
 #define HEALTH_ANY_ADDRESS "HOST:PORT"
+#define HEALTH_SEE_USAGE                                                                           \
+    "To see who uses the memory, run eir-cli --cluster usage " HEALTH_ANY_ADDRESS
 
 enum health_contact {
     CONTACT_HEARD,

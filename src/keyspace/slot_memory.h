@@ -1,4 +1,4 @@
-/* The memory that the keys of one slot take, measured in steps between which they may change. */
+/* The memory that keys take, measured in steps between which they may change. */
 #ifndef EIR_KEYSPACE_SLOT_MEMORY_H
 #define EIR_KEYSPACE_SLOT_MEMORY_H
 
@@ -19,5 +19,27 @@ struct slot_memory_walk {
  * unit. */
 bool keyspace_measure_slot(const struct keyspace *keyspace, struct slot_memory_walk *walk,
                            int64_t *effort);
+
+/* The progress of measuring all keys. It starts as all zero, and holds no pointer either. */
+struct key_memory_walk {
+    uint32_t db;
+    uint32_t slot;
+    size_t bucket;
+};
+
+struct key_memory {
+    uint32_t db;
+    struct bytes name; /* borrowed */
+    uint64_t bytes;    /* including the key's share of its hash table */
+    bool has_expiry;
+};
+
+/* Returns the effort that it has spent. It must not change the keyspace. */
+typedef int64_t (*key_memory_visit)(void *context, const struct key_memory *key);
+
+/* Like keyspace_measure_slot, but visits each key of all slots that are not hidden, also without a
+ * cluster. A table that grows or shrinks meanwhile has a few keys visited twice or not at all. */
+bool keyspace_measure_keys(const struct keyspace *keyspace, struct key_memory_walk *walk,
+                           int64_t *effort, key_memory_visit visit, void *context);
 
 #endif

@@ -54,6 +54,7 @@
 #include "node/core/state.h"
 #include "node/core/stream.h"
 #include "node/core/switches.h"
+#include "node/core/usage_meter.h"
 #include "node/load.h"
 #include "node/migrate/migrate.h"
 #include "node/proxy/proxy.h"
@@ -178,6 +179,7 @@ static const struct service *const services[] = {
     &admission_service,
     &member_keys_service,
     &slot_stats_service,
+    &usage_meter_service,
     &sentinel_service,
 };
 

@@ -162,6 +162,7 @@ if edit_dep.found()
       'cluster/standby_site.c',
       'cluster/subcommands.c',
       'cluster/targets.c',
+      'cluster/usage.c',
       'cluster/verify.c',
       'cluster/view.c',
       'common/json.c',

@@ -12,10 +12,16 @@ static void check(struct bytes message)
     struct node_stats stats;
     struct stats_question question;
     struct bytes events;
+    struct usage_report usage = { 0 };
     if (stats_read_question(message, &question) == ERR_NONE)
         stats_write_question(&question, &again);
     else if (stats_read_answer(message, &stats, &events) == ERR_NONE)
         stats_write_answer(&stats, events, &again);
+    else if (stats_is_usage_question(message))
+        stats_write_usage_question(&again);
+    else if (stats_read_usage(message, &usage) == ERR_NONE)
+        stats_write_usage(&usage, &again);
+    usage_fini(&usage);
     ensure(again.size == 0 || bytes_equal(buffer_bytes(&again), message));
     buffer_fini(&again);
 }

@@ -235,16 +235,18 @@ groups:
 
   - name: eir-memory
     rules:
-      # A cache that evicts is meant to be full.
+      # A cache is meant to be full, so only what cannot be evicted counts.
+      # Only for 0.6: the part after "or", since such a node does not measure that.
       - alert: EirMemoryNearMaxmemory
         expr: |
-          (redis_memory_used_bytes - redis_mem_not_counted_for_eviction_bytes) / (redis_memory_max_bytes > 0) > 0.9
+          eir_memory_unevictable_bytes / (eir_memory_limit_bytes > 0) > 0.9
+          or (redis_memory_used_bytes - redis_mem_not_counted_for_eviction_bytes) / (redis_memory_max_bytes > 0) > 0.9
           and on (cluster, namespace, job, instance)
           redis_instance_info{eir_version!="", maxmemory_policy="noeviction"}
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of maxmemory, and evicts nothing"
+          summary: "Node {{ $labels.instance }} has filled {{ $value | humanizePercentage }} of its memory limit with what it cannot evict"
           runbook_url: file:///usr/share/doc/eir/docs/troubleshooting.md#memory-runs-out
 
       - alert: EirMemoryNearSystemLimit

@@ -18,6 +18,7 @@
 #include "node/core/events.h"
 #include "node/core/indexes.h"
 #include "node/core/state.h"
+#include "node/core/usage_meter.h"
 #include "node/node.h"
 #include "repl/primary.h"
 #include "repl/replica.h"
@@ -189,6 +190,7 @@ static void take_verdict(struct status *status, struct node *node, bool needs_op
         if (problem->slots < 0) continue;
         struct status_node *owner = &status->nodes[problem->slots];
         owner->refuses_slots |= problem->refuses;
+        owner->is_nearly_full |= problem->kind == PROBLEM_NEARLY_FULL;
         if (problem->kind != PROBLEM_REFUSES_WRITES) continue;
         owner->refuses_writes = true;
         owner->refusing_wall_ms = health_watch_wall_ms(node, problem->since_ms);
@@ -318,6 +320,22 @@ static void take_indexes(struct status *status, const struct node *node,
     buffer_fini(&named);
 }
 
+static void take_usage(struct status *status, struct node *node, const struct visitor *visitor)
+{
+    status->nodes[0].is_nearly_full = usage_is_nearly_full(node);
+    status->usage.is_named = visitor->may_name_keys;
+    for (size_t i = 0; i < status->node_count; i++) {
+        if (node->cluster != NULL ? status->nodes[i].slot_count == 0 : i > 0) continue;
+        status->usage.shard_count++;
+        if (!status->nodes[i].has_stats) continue;
+        const struct usage_report *report =
+            i == 0 ? usage_watch(node) : peer_stats_find(node, i).usage;
+        if (report == NULL) continue;
+        status->usage.report_count++;
+        usage_add_report(&status->usage.sum, report, (uint32_t)i);
+    }
+}
+
 static void number_nodes(struct status *status)
 {
     for (size_t i = 0, place = 0; i < status->node_count; i++) {
@@ -343,6 +361,7 @@ struct status *status_capture(struct node *node, const struct visitor *visitor)
     status->nodes[0].has_stats = true;
     own_stats_gather(node, &status->nodes[0].stats);
     take_indexes(status, node, visitor);
+    take_usage(status, node, visitor);
     number_nodes(status);
     find_lags(status);
     char loading[128];
@@ -361,6 +380,7 @@ void status_destroy(struct status *status)
     for (size_t i = 0; i < status->node_count; i++) buffer_fini(&status->nodes[i].index_shares);
     buffer_fini(&status->indexes.named);
     buffer_fini(&status->indexes.shares);
+    usage_fini(&status->usage.sum);
     buffer_fini(&status->texts);
     if (status->cluster != NULL) peer_events_fini(&status->cluster->events);
     memory_free(status->cluster);

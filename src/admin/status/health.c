@@ -59,8 +59,10 @@ static bool lags(const struct status_node *node)
     return node->has_lag && node->lag.ack_age_ms > ACK_AGE_MAX_MS;
 }
 
-static bool is_full(const struct status_node *node)
+/* Of other replicas, and of nodes of 0.6, only the policy and the memory in use are known. */
+bool status_is_full(const struct status_node *node)
 {
+    if (node->is_nearly_full) return true;
     const struct node_stats *stats = &node->stats;
     return !stats->evicts && stats->maxmemory_bytes > 0 &&
            stats->used_bytes >= stats->maxmemory_bytes / 100 * FULL_PERCENT;
@@ -242,7 +244,7 @@ static const char start_node[] = "Start what has stopped, or repair the network"
 static const char check_disk[] = "Check the disk and the directory; the log has the error";
 static const char check_site[] = "Check the other site, the network to it, and standby-auth";
 static const char ask_standby[] = "Run eir-cli --cluster standby status for the reason";
-static const char make_room[] = "Raise maxmemory, or delete keys";
+static const char make_room[] = "Raise maxmemory, or delete keys. " HEALTH_SEE_USAGE;
 
 /* The status page's advice for a node that refuses requests. A row applies if its `text` occurs in
  * the node's reason for refusing. */
@@ -298,7 +300,7 @@ static const struct finding {
     { LEVEL_WARNING, start_node, NULL, is_missing, "does not answer", "do not answer" },
     { LEVEL_WARNING, check_disk, NULL, cannot_save,
       "cannot write its files", "cannot write their files" },
-    { LEVEL_WARNING, make_room, NULL, is_full, "is nearly out of memory",
+    { LEVEL_WARNING, make_room, NULL, status_is_full, "is nearly out of memory",
       "are nearly out of memory" },
     { LEVEL_WARNING, "Check the primary, the network and primaryauth", NULL, has_no_stream,
       "is not connected to its primary", "are not connected to their primaries" },

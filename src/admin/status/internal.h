@@ -43,6 +43,7 @@ struct status_node {
     /* Whether, according to the cluster's health check, requests for this node's slots are refused;
      * and whether the node refuses writes. */
     bool refuses_slots, refuses_writes;
+    bool is_nearly_full;      /* of what it cannot evict; known of this node and of primaries */
     time_ms refusing_wall_ms; /* since when the node refuses writes; 0: unknown */
     /* The Unix time at which the node stopped answering; 0 if it answers or the time is unknown. */
     time_ms missing_wall_ms;
@@ -109,6 +110,12 @@ struct status_indexes {
     size_t building_count;
 };
 
+struct status_usage {
+    struct usage_report sum; /* the rows of all reports, not merged until they are printed */
+    size_t shard_count, report_count;
+    bool is_named; /* the visitor may learn hash tags and prefixes */
+};
+
 struct status {
     time_ms wall_ms;
     struct buffer texts;
@@ -119,6 +126,7 @@ struct status {
     struct event_record *events[STATUS_EVENTS_MAX]; /* owned; recent events, oldest first */
     size_t event_count;
     struct status_indexes indexes;
+    struct status_usage usage;
     bool shows_hot_keys;
     struct status_hot_key hot_keys[STATUS_HOT_KEYS_MAX];
     size_t hot_key_count;
@@ -146,6 +154,8 @@ struct judgement status_judge(const struct status *status, struct buffer *summar
 /* Prints how the cluster's problems affect clients. Returns the time at which that began, 0 if the
  * time is unknown, or `otherwise_ms` if clients are not affected. */
 time_ms status_print_impact(const struct status *status, time_ms otherwise_ms, struct buffer *into);
+/* Whether the node is nearly out of memory that it could free. */
+bool status_is_full(const struct status_node *node);
 void status_print_address(const struct status *status, const struct status_node *node,
                           struct buffer *into);
 
@@ -154,5 +164,7 @@ struct json;
 void status_sum_indexes(struct status *status);
 /* Adds the field "indexes". */
 void status_print_indexes(struct json *json, const struct status *status);
+/* Adds the field "usage". */
+void status_print_usage(struct json *json, struct status *status);
 
 #endif

@@ -152,6 +152,7 @@ static void print_stats(struct json *json, const struct status_node *node)
     json_integer(json, "used_bytes", (int64_t)stats->used_bytes);
     json_integer(json, "maxmemory_bytes", (int64_t)stats->maxmemory_bytes);
     json_boolean(json, "evicts", stats->evicts);
+    json_boolean(json, "nearly_full", status_is_full(node));
     json_integer(json, "keys", (int64_t)stats->key_count);
     json_integer(json, "commands_per_s", (int64_t)stats->commands_per_s);
     json_integer(json, "clients", stats->client_count);
@@ -362,6 +363,7 @@ void status_print(struct status *status, struct buffer *into)
     json_close(&json, ']');
     print_hot_keys(&json, status);
     status_print_indexes(&json, status);
+    status_print_usage(&json, status);
     json_close(&json, '}');
     buffer_append_byte(&json.text, '\n');
     *into = json.text;

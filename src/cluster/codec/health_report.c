@@ -17,8 +17,12 @@
 #define DURATION_SIZE 6
 #define UNBOUNDED_MS  (((time_ms)1 << 8 * DURATION_SIZE) - 1)
 
-#define STANDBY_STOPPED "at the standby, its shard has stopped to keep its copy"
-#define LACKS_MEMORY    "it is a replica, and its maxmemory cannot hold its shard"
+/* These kinds are sent as PROBLEM_REFUSES_WRITES, with a text that also makes sense as that. */
+static const char *const fixed_texts[PROBLEM_KIND_COUNT] = {
+    [PROBLEM_STANDBY_STOPPED] = "at the standby, its shard has stopped to keep its copy",
+    [PROBLEM_LACKS_MEMORY] = "it is a replica, and its maxmemory cannot hold its shard",
+    [PROBLEM_NEARLY_FULL] = "not yet, but it is nearly full of data that it cannot evict",
+};
 
 static void put_duration(struct buffer *into, time_ms duration_ms)
 {
@@ -55,10 +59,8 @@ void health_report_write(const struct health_report *report, time_ms now_ms, str
 {
     enum problem_kind kind =
         report->kind == PROBLEM_AOF_BEHIND ? PROBLEM_CANNOT_SAVE : report->kind;
-    const char *text = kind == PROBLEM_STANDBY_STOPPED ? STANDBY_STOPPED : report->text;
-    if (kind == PROBLEM_LACKS_MEMORY) text = LACKS_MEMORY;
-    if (kind == PROBLEM_STANDBY_STOPPED || kind == PROBLEM_LACKS_MEMORY)
-        kind = PROBLEM_REFUSES_WRITES;
+    const char *text = fixed_texts[kind] != NULL ? fixed_texts[kind] : report->text;
+    if (fixed_texts[kind] != NULL) kind = PROBLEM_REFUSES_WRITES;
     ensure(kind < PROBLEM_REPORTED_COUNT);
     struct buffer body = { 0 };
     put_number(&body, kind | (report->cannot_save ? CANNOT_SAVE : 0), 1);
@@ -109,10 +111,8 @@ enum err health_report_read(struct bytes message, time_ms now_ms, struct health_
         report->text[i] = text[i];
     }
     if (kind == PROBLEM_CANNOT_SAVE && size > 0) report->kind = PROBLEM_AOF_BEHIND;
-    if (kind == PROBLEM_REFUSES_WRITES && strcmp(report->text, STANDBY_STOPPED) == 0)
-        report->kind = PROBLEM_STANDBY_STOPPED;
-    if (kind == PROBLEM_REFUSES_WRITES && strcmp(report->text, LACKS_MEMORY) == 0)
-        report->kind = PROBLEM_LACKS_MEMORY;
+    for (enum problem_kind i = 0; kind == PROBLEM_REFUSES_WRITES && i < PROBLEM_KIND_COUNT; i++)
+        if (fixed_texts[i] != NULL && strcmp(report->text, fixed_texts[i]) == 0) report->kind = i;
     if (cursor.left.size > 0) take_unacked(&cursor, &report->unacked, now_ms);
     return cursor_end(&cursor);
 }

@@ -56,6 +56,7 @@ enum problem_kind {
     PROBLEM_AOF_BEHIND,
     PROBLEM_STANDBY_STOPPED, /* likewise, as PROBLEM_REFUSES_WRITES with a fixed text */
     PROBLEM_LACKS_MEMORY,    /* likewise: a replica's maxmemory cannot hold its shard */
+    PROBLEM_NEARLY_FULL,     /* likewise: a primary is nearly full of what it cannot evict */
     PROBLEM_KIND_COUNT
 };
 

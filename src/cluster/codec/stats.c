@@ -11,7 +11,14 @@
  *   indexes | ff | n 4 | shares, as in index_format/share.h |
  *   standby | state 1 | has age 1 | age 8 | n 4 | obstacle | n 4 | contact error |
  *   replica | id 40 | lag 8 | age 4 |
- *   move    | target 40 | phase 1 | copied 8 | total 8 | slots 2 | n 4 | n x (first 2, last 2) | */
+ *   move    | target 40 | phase 1 | copied 8 | total 8 | slots 2 | n 4 | n x (first 2, last 2) |
+ *
+ * Usage has two more messages of the same type. A node of 0.6 drops their question, and so is never
+ * sent their answer.
+ *
+ *   question  | fe |
+ *   answer  | fe | amounts | n 4 | n x (kind 1 | db 4 | n 4 | name | amounts) |
+ *   amounts | bytes 8 | unevictable bytes 8 | keys 8 | CPU 8 | */
 #include "cluster/codec/stats.h"
 
 #include "cluster/codec/cursor.h"
@@ -24,6 +31,8 @@
 #define COUNT_MAX ((uint64_t)1 << 53)
 /* The indexes begin with a byte that no state of a standby has. */
 #define INDEXES_MARK 0xff
+/* No amount begins with this byte. */
+#define USAGE_MARK 0xfe
 
 void move_stats_add_slots(struct move_stats *move, unsigned first, unsigned last)
 {
@@ -250,4 +259,78 @@ enum err stats_read_answer(struct bytes message, struct node_stats *stats, struc
         if (stats->indexes.size == 0) return ERR_MALFORMED;
     }
     return cursor_end(&cursor);
+}
+
+/* ---- usage ---- */
+
+void stats_write_usage_question(struct buffer *into)
+{
+    put_header(into, 1);
+    put_number(into, USAGE_MARK, 1);
+}
+
+static void put_amounts(struct buffer *into, const struct usage_amounts *amounts)
+{
+    put_amount(into, amounts->bytes);
+    put_amount(into, amounts->unevictable_bytes);
+    put_amount(into, amounts->key_count);
+    put_amount(into, amounts->cpu_us_per_s);
+}
+
+void stats_write_usage(const struct usage_report *usage, struct buffer *into)
+{
+    ensure(usage->count <= STATS_USAGE_ROWS_MAX);
+    struct buffer body = { 0 };
+    put_number(&body, USAGE_MARK, 1);
+    put_amounts(&body, &usage->total);
+    put_number(&body, usage->count, 4);
+    for (size_t i = 0; i < usage->count; i++) {
+        put_number(&body, usage->rows[i].kind, 1);
+        put_number(&body, usage->rows[i].db, 4);
+        put_text(&body, usage_row_name(&usage->rows[i]));
+        put_amounts(&body, &usage->rows[i].amounts);
+    }
+    put_header(into, body.size);
+    buffer_append(into, buffer_bytes(&body));
+    buffer_fini(&body);
+}
+
+static struct cursor open_usage(struct bytes message)
+{
+    struct cursor cursor = { .left = message };
+    take_header(&cursor);
+    if (take_number(&cursor, 1) != USAGE_MARK) cursor.failed = true;
+    return cursor;
+}
+
+bool stats_is_usage_question(struct bytes message)
+{
+    struct cursor cursor = open_usage(message);
+    return cursor_end(&cursor) == ERR_NONE;
+}
+
+static struct usage_amounts take_amounts(struct cursor *cursor)
+{
+    struct usage_amounts amounts;
+    amounts.bytes = take_amount(cursor);
+    amounts.unevictable_bytes = take_amount(cursor);
+    amounts.key_count = take_amount(cursor);
+    amounts.cpu_us_per_s = take_amount(cursor);
+    return amounts;
+}
+
+enum err stats_read_usage(struct bytes message, struct usage_report *usage)
+{
+    struct cursor cursor = open_usage(message);
+    *usage = (struct usage_report){ .total = take_amounts(&cursor) };
+    for (uint32_t count = take_count(&cursor, STATS_USAGE_ROWS_MAX, 1); count > 0; count--) {
+        enum usage_kind kind = (enum usage_kind)take_up_to(&cursor, 1, USAGE_KIND_COUNT - 1);
+        uint32_t db = (uint32_t)take_number(&cursor, 4);
+        struct bytes name = take_opaque(&cursor);
+        if (name.size > USAGE_NAME_MAX) cursor.failed = true;
+        usage_add_row(usage, kind, db, name, take_amounts(&cursor));
+    }
+    enum err err = cursor_end(&cursor);
+    if (err) usage_fini(usage);
+    return err;
 }

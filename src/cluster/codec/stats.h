@@ -1,4 +1,4 @@
-/* A node's statistics for the status page, and the two bus messages that ask for and carry them.
+/* A node's statistics for the status page, and the bus messages that ask for and carry them.
  *
  * They are only shown. The cluster core never sees these messages (node/bus/peer_stats.c), so no
  * decision depends on whether somebody has the page open. */
@@ -7,6 +7,7 @@
 
 #include "base/buffer.h"
 #include "base/err.h"
+#include "base/usage.h"
 #include "cluster/codec/types.h"
 
 /* Lists and texts in the statistics are truncated to these limits. */
@@ -110,5 +111,15 @@ void stats_write_answer(const struct node_stats *stats, struct bytes events, str
 NODISCARD enum err stats_read_question(struct bytes message, struct stats_question *question);
 NODISCARD enum err stats_read_answer(struct bytes message, struct node_stats *stats,
                                      struct bytes *events);
+
+#define STATS_USAGE_ROWS_MAX 128
+
+/* Who uses a primary's memory and CPU time is asked apart, since that makes it measure its keys.
+ * The answer does not carry `error_bytes`. After a read without an error the caller owns `usage`.
+ */
+void stats_write_usage_question(struct buffer *into);
+void stats_write_usage(const struct usage_report *usage, struct buffer *into);
+bool stats_is_usage_question(struct bytes message);
+NODISCARD enum err stats_read_usage(struct bytes message, struct usage_report *usage);
 
 #endif

@@ -24,6 +24,7 @@
 #include "node/bus/replica_acks.h"
 #include "node/core/events.h"
 #include "node/core/state.h"
+#include "node/core/usage_meter.h"
 #include "node/repl/follow.h"
 #include <stdio.h>
 
@@ -59,6 +60,8 @@ struct health_watch {
     time_ms timeout_ms, quorum_ms, assigned_ms;
     bool wants_replicas, lacks_quorum, was_ok, has_been_ok;
     bool has_logged_ok;
+    bool is_nearly_full;
+    time_ms full_since_ms;
     bool is_new;          /* the cluster had not formed when `own` was last updated */
     struct buffer logged; /* the description of the last logged outage; empty once that is over */
 };
@@ -91,6 +94,8 @@ static void find_own_report(const struct node *node, struct health_report *repor
         report->kind = PROBLEM_AOF_BEHIND;
     } else if (node->bus->facts.lacks_memory) {
         report->kind = PROBLEM_LACKS_MEMORY;
+    } else if (node->health->is_nearly_full) {
+        report->kind = PROBLEM_NEARLY_FULL;
     }
     if (text != NULL) (void)snprintf(report->text, sizeof(report->text), "%s", text);
 }
@@ -98,6 +103,9 @@ static void find_own_report(const struct node *node, struct health_report *repor
 static void update_own_report(const struct node *node, struct health_watch *watch)
 {
     struct health_report before = watch->own;
+    if (!watch->is_nearly_full) watch->full_since_ms = node->clock.now_ms;
+    watch->is_nearly_full =
+        cluster_peer_slot_count(node->cluster, 0) > 0 && usage_is_nearly_full(node);
     find_own_report(node, &watch->own);
     watch->own.unacked = before.unacked;
     bool goes_on = before.kind == watch->own.kind ||
@@ -107,6 +115,7 @@ static void update_own_report(const struct node *node, struct health_watch *watc
     if (watch->is_new && !cluster_is_new(node->cluster)) goes_on = false;
     watch->is_new = cluster_is_new(node->cluster);
     watch->own.since_ms = goes_on ? before.since_ms : node->clock.now_ms;
+    if (watch->own.kind == PROBLEM_NEARLY_FULL) watch->own.since_ms = watch->full_since_ms;
 }
 
 /* Frees the message. */
@@ -170,6 +179,11 @@ static bool is_empty(const struct health_report *report)
 static void tell_changes(struct node *node, struct health_watch *watch)
 {
     struct health_report rest = { .since_ms = watch->own.since_ms, .until_ms = TIME_NEVER };
+    /* A node at its limit refuses writes on and off, but is nearly full all the time. */
+    if (watch->is_nearly_full && node->clock.now_ms - watch->full_since_ms > watch->timeout_ms) {
+        rest.kind = PROBLEM_NEARLY_FULL;
+        rest.since_ms = watch->full_since_ms;
+    }
     if (watch->own.cannot_save && problem_kind_refuses(watch->own.kind))
         rest.kind = PROBLEM_CANNOT_SAVE;
     const struct health_report *report = is_worth_telling(node, watch) ? &watch->own : &rest;

@@ -16,9 +16,6 @@
 #include "node/core/state.h"
 #include "node/repl/follow.h"
 
-/* The share of the machine's memory that counts as available for data. The rest is for buffers and
- * fragmentation. */
-#define LIMIT_PERCENT 70
 /* How many keys and sampled elements have their memory measured in one turn. That takes about 0.2
  * ms. */
 #define SLICE_EFFORT 4096
@@ -52,24 +49,6 @@ struct load_report {
     time_ms rest_until_ms;
     bool lacks_memory; /* see review_memory */
 };
-
-uint64_t load_used_bytes(const struct node *node)
-{
-    size_t (*simulated)(void) = node->options.snapshot_memory;
-    return simulated != NULL ? simulated() : memory_lasting();
-}
-
-uint64_t load_machine_limit_bytes(const struct node *node)
-{
-    if (node->options.memory_total == 0) return INT64_MAX;
-    return (uint64_t)node->options.memory_total / 100 * LIMIT_PERCENT;
-}
-
-uint64_t load_limit_bytes(const struct node *node)
-{
-    int64_t limit = node->config->maxmemory_bytes;
-    return limit > 0 ? (uint64_t)limit : load_machine_limit_bytes(node);
-}
 
 static bool differs(uint64_t now, uint64_t before, unsigned part)
 {

@@ -17,6 +17,7 @@
 #include "node/bus/peer_events.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
+#include "node/core/usage_meter.h"
 #include "search/stored.h"
 
 #define ROUND_SIZE       5 /* peers asked for statistics per round; each costs about 60 us */
@@ -46,6 +47,8 @@ struct row {
     uint64_t known_event_id;
     struct node_stats stats;
     struct buffer indexes; /* what stats.indexes borrows */
+    struct usage_report usage;
+    bool has_usage;
 };
 
 struct peer_table {
@@ -84,6 +87,12 @@ static void send_message(struct node *node, struct link *link, struct buffer *me
     node_link_wants_send(node, link);
 }
 
+static void row_fini(struct row *row)
+{
+    buffer_fini(&row->indexes);
+    usage_fini(&row->usage);
+}
+
 /* ---- asking ---- */
 
 struct ranked_peer {
@@ -98,7 +107,7 @@ static void align_rows(const struct node *node, struct peer_table *table)
     ensure(table->rows != NULL || table->count == 0);
     for (size_t i = 0; i < table->count; i++)
         if (i >= count || !node_id_equal(&table->rows[i].id, cluster_peer_id(node->cluster, i)))
-            buffer_fini(&table->rows[i].indexes);
+            row_fini(&table->rows[i]);
     if (count != table->count)
         table->rows = memory_realloc(table->rows, count * sizeof(struct row));
     for (size_t i = 0; i < count; i++) {
@@ -155,6 +164,11 @@ static void ask_round(struct node *node, struct peer_table *table, size_t size)
     for (size_t i = 0; i < count; i++) {
         struct stats_question question = { .known_event_id = chosen[i].row->known_event_id };
         struct buffer message = { 0 };
+        /* Usage comes first, so that it has arrived when the statistics have. */
+        if (cluster_peer_slot_count(node->cluster, (size_t)(chosen[i].row - table->rows)) > 0)
+            stats_write_usage_question(&message);
+        else
+            chosen[i].row->has_usage = false;
         stats_write_question(&question, &message);
         send_message(node, chosen[i].link, &message);
         chosen[i].row->asked_ms = now_ms;
@@ -189,7 +203,9 @@ struct peer_stats peer_stats_find(const struct node *node, size_t index)
     if (row == NULL) return (struct peer_stats){ .stats = NULL };
     bool is_silent = row->awaited_ms != 0 && row->asked_ms - row->awaited_ms >= SILENT_MS;
     if (is_silent || row->answered_ms == 0) return (struct peer_stats){ .is_silent = is_silent };
-    return (struct peer_stats){ &row->stats, node->clock.now_ms - row->answered_ms, false };
+    return (struct peer_stats){ .stats = &row->stats,
+                                .usage = row->has_usage ? &row->usage : NULL,
+                                .age_ms = node->clock.now_ms - row->answered_ms };
 }
 
 const struct peer_events *peer_stats_events(struct node *node)
@@ -242,6 +258,25 @@ static void answer(struct node *node, struct link *link, const struct stats_ques
     send_message(node, link, &message);
 }
 
+/* A node that has not measured its keys yet does not answer. It is asked again in a later round. */
+static void answer_usage(struct node *node, struct link *link)
+{
+    const struct usage_report *usage = usage_watch(node);
+    if (usage == NULL) return;
+    struct buffer message = { 0 };
+    stats_write_usage(usage, &message);
+    send_message(node, link, &message);
+}
+
+static void take_usage(struct row *row, struct bytes message)
+{
+    struct usage_report usage;
+    if (stats_read_usage(message, &usage)) return;
+    usage_fini(&row->usage);
+    row->usage = usage;
+    row->has_usage = true;
+}
+
 void peer_stats_receive(struct node *node, struct link *link, struct bytes message)
 {
     if (node->debug->drops_messages && node->debug->dropped_type == -2) return;
@@ -252,7 +287,12 @@ void peer_stats_receive(struct node *node, struct link *link, struct bytes messa
         answer(node, link, &question);
         return;
     }
+    if (stats_is_usage_question(message)) {
+        answer_usage(node, link);
+        return;
+    }
     struct row *row = find_row(node, node->peer_table, index);
+    if (row != NULL && may_ask(node, link)) take_usage(row, message);
     struct node_stats stats;
     struct bytes events;
     if (!may_ask(node, link) || stats_read_answer(message, &stats, &events)) return;
@@ -276,7 +316,7 @@ static void peer_stats_forget(struct node *node)
 {
     struct peer_table *table = node->peer_table;
     peer_events_fini(&table->events);
-    for (size_t i = 0; i < table->count; i++) buffer_fini(&table->rows[i].indexes);
+    for (size_t i = 0; i < table->count; i++) row_fini(&table->rows[i]);
     memory_free(table->rows);
     table->rows = NULL;
     table->count = 0;

@@ -12,6 +12,7 @@ struct peer_events;
 struct peer_stats {
     /* The peer's statistics, borrowed until the next turn; NULL if they are unknown. */
     const struct node_stats *stats;
+    const struct usage_report *usage; /* likewise; only primaries with slots are asked for it */
     time_ms age_ms;
     bool is_silent; /* the node has left several requests for statistics unanswered */
 };

@@ -107,6 +107,7 @@ struct node {
     struct snapshots *snapshots;
     struct standby *standby;
     struct syncs *syncs; /* the state of full syncs (full_sync.h) */
+    struct usage_meter *usage_meter;
     struct events *events;
 
     /* These fields hold the node's timers, how far its start has come, and its pending work. */

@@ -22,6 +22,7 @@ int subcommand_info(struct cluster_run *run);
  * node did not answer. */
 bool subcommand_report(struct view *view);
 int subcommand_events(struct cluster_run *run);
+int subcommand_usage(struct cluster_run *run);
 int subcommand_fix(struct cluster_run *run);
 int subcommand_recover(struct cluster_run *run);
 int subcommand_reshard(struct cluster_run *run);

@@ -30,6 +30,7 @@ static const struct subcommand_row rows[] = {
       "--since <age such as 15m, or time such as 2026-03-01T16:50>\n"
       "--level <notice or warning>\n"
       "--follow (with --json: one object per line)\n" },
+    { "usage", subcommand_usage, 1, 2, true, NODE, "" },
     { "fix", subcommand_fix, 1, 2, true, NODE,
       "--cluster-search-multiple-owners\n"
       "--cluster-fix-with-unreachable-primaries\n" },
@@ -118,8 +119,8 @@ static void print_help(const struct subcommand_row *only)
     printf("\nWhere a subcommand takes one address, it may be any node of the cluster.\n"
            "-h and -p stand in for that address, and -p (6379) for a port that is left out.\n"
            "--cluster-yes answers yes to confirmation prompts. --json makes check, info, call,\n"
-           "events, scale, drain, backup, verify, restore, recover, standby and rebalance\n"
-           "--cluster-simulate print one JSON document.\n");
+           "events, usage, scale, drain, backup, verify, restore, recover, standby and\n"
+           "rebalance --cluster-simulate print one JSON document.\n");
 }
 
 static bool is_address_list(const char *word)
@@ -195,7 +196,8 @@ static struct address_rules address_rules_of(const struct subcommand_row *row)
     return (struct address_rules){
         .kind = row->takes_port ? ADDRESSES_ONLY_ONE : ADDRESSES_FIRST,
         .most = row->most,
-        .only_reads = run == subcommand_check || run == subcommand_info || run == subcommand_events,
+        .only_reads = run == subcommand_check || run == subcommand_info ||
+                      run == subcommand_events || run == subcommand_usage,
         /* For restore an address must have a port, since a bare host looks like a file name. */
         .needs_port = run == subcommand_restore,
     };

@@ -302,7 +302,30 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: a, instance: full}
             exp_annotations:
-              summary: Node full uses 95% of maxmemory, and evicts nothing
+              summary: Node full has filled 95% of its memory limit with what it cannot evict
+              runbook_url: file:///usr/share/doc/eir/docs/troubleshooting.md#memory-runs-out
+
+  - name: what cannot be evicted fills a node
+    input_series:
+      - {series: 'eir_memory_unevictable_bytes{job="a", instance="queue"}', values: 93x10}
+      - {series: 'eir_memory_limit_bytes{job="a", instance="queue"}', values: 100x10}
+      - {series: 'eir_memory_unevictable_bytes{job="a", instance="cache"}', values: 40x10}
+      - {series: 'eir_memory_limit_bytes{job="a", instance="cache"}', values: 100x10}
+      - {series: 'redis_memory_used_bytes{job="a", instance="cache"}', values: 100x10}
+      - {series: 'redis_mem_not_counted_for_eviction_bytes{job="a", instance="cache"}', values: 0x10}
+      - {series: 'redis_memory_max_bytes{job="a", instance="cache"}', values: 100x10}
+      - {series: 'redis_instance_info{job="a", instance="cache", maxmemory_policy="volatile-lru", eir_version="1"}', values: 1x10}
+      - {series: 'eir_memory_unevictable_bytes{job="a", instance="unknown-limit"}', values: 93x10}
+      - {series: 'eir_memory_limit_bytes{job="a", instance="unknown-limit"}', values: 0x10}
+      - {series: 'eir_memory_unevictable_bytes{job="a", instance="briefly"}', values: 10 95 95 10x7}
+      - {series: 'eir_memory_limit_bytes{job="a", instance="briefly"}', values: 100x10}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: EirMemoryNearMaxmemory
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a, instance: queue}
+            exp_annotations:
+              summary: Node queue has filled 93% of its memory limit with what it cannot evict
               runbook_url: file:///usr/share/doc/eir/docs/troubleshooting.md#memory-runs-out
 
   - name: the disk fails

@@ -97,7 +97,8 @@ class Content(PagesCase):
     def test_any_zone_is_valid_json_and_no_key_is_shown(self):
         server = self.start_with_pages()
         server.call("CONFIG", "SET", "availability-zone", b'"\\\x01\xff\xc3\xa9')
-        server.call("SET", "private-key", "private-value")
+        server.call("SET", "prefix:private-key", "private-value")
+        wait_until(lambda: status(server)["usage"])
         found = status(server)
         self.assertEqual(found["nodes"][0]["zone"], '"\\\x01\xff\xe9')
         self.assertEqual(found["nodes"][0]["stats"]["keys"], 1)
@@ -110,7 +111,8 @@ class Content(PagesCase):
         health = status(server)["health"]
         self.assertIn("refuses writes: OOM", health["summary"])
         self.assertEqual((health["impact"], health["remedy"]),
-                         ("Writes are refused", "Raise maxmemory, or delete keys"))
+                         ("Writes are refused", "Raise maxmemory, or delete keys. To see who uses "
+                          "the memory, run eir-cli --cluster usage HOST:PORT"))
         server.call("CONFIG", "SET", "maxmemory", 1 << 30)
         wait_until(lambda: status(server)["health"]["level"] == "ok", 20)
         server.call("REPLICAOF", "127.0.0.1", eirtest.free_port())

@@ -148,6 +148,22 @@ class Page(PagesCase, planner.PlannerCase):
             self.browser.wait_text(part, text)
         self.assertEqual(self.browser.texts("#login"), [])
 
+    def test_the_largest_tags_need_a_login_from_elsewhere_and_stay_text(self):
+        server = self.start_with_pages(http_status="public")
+        server.call("SET", "{%s}:1" % MARKUP, "v" * 1000000)
+        server.call("CONFIG", "SET", "requirepass", "secret")
+        self.browser.call("Network.enable")
+        self.browser.call("Network.setExtraHTTPHeaders", headers={"X-Forwarded-For": "192.0.2.1"})
+        self.addCleanup(self.browser.call, "Network.setExtraHTTPHeaders", headers={})
+        self.open(server.pages)
+        self.browser.wait_text("#usage li:first-child", "Hash tag (name hidden)")
+        self.browser.wait_text("#usage-section #login", "USAGE")
+        self.type_into("password", "secret")
+        self.browser.press("Enter")
+        self.browser.wait_text("#usage li:first-child", 'Hash tag "%s"' % MARKUP)
+        self.assertEqual(self.browser.texts("#login"), [])
+        self.scene("usage")
+
     def test_what_is_amiss_with_indexes_and_totals_is_said(self):
         server = self.start_with_pages(cluster_enabled="yes")
         made = hundred_nodes(status(server))

@@ -329,6 +329,17 @@ TEST(a_small_replica_is_sent_as_a_kind_that_earlier_releases_read)
     buffer_fini(&message);
 }
 
+TEST(a_nearly_full_primary_is_sent_as_a_kind_that_earlier_releases_read)
+{
+    struct health_report sent = { .kind = PROBLEM_NEARLY_FULL }, read;
+    struct buffer message = { 0 };
+    health_report_write(&sent, 1000, &message);
+    ck_assert_int_eq(message.data[16], PROBLEM_REFUSES_WRITES);
+    ck_assert_int_eq(health_report_read(buffer_bytes(&message), 7000, &read), ERR_NONE);
+    ck_assert_int_eq(read.kind, PROBLEM_NEARLY_FULL);
+    buffer_fini(&message);
+}
+
 TEST(a_stopped_standby_is_sent_as_a_kind_that_earlier_releases_read)
 {
     struct health_report sent = { .kind = PROBLEM_STANDBY_STOPPED }, read;

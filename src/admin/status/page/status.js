@@ -20,9 +20,8 @@ const GRAPH_GAP_MS = 5000; // the line breaks where nothing was collected for so
 const GRAPH_WIDTH = 300;
 const GRAPH_HEIGHT = 40;
 const REPEAT_MS = 5000; // nodes that say the same within this time get one entry
-// The next three limits equal those in health.c.
+// The next two limits equal those in health.c.
 const ACK_AGE_MAX_MS = 5000;
-const FULL_SHARE = 0.9;
 const STANDBY_AGE_MAX_MS = 30000;
 const LEVELS = ["ok", "unknown", "changing", "warning", "critical"];
 
@@ -126,9 +125,6 @@ function withNames(text, model) {
 
 // ---- the model: nodes grouped into shards ----
 
-const isFull = stats =>
-  stats.maxmemory_bytes > 0 && !stats.evicts &&
-  stats.used_bytes >= FULL_SHARE * stats.maxmemory_bytes;
 const isMissing = node => node.state !== "up" && node.state !== "unknown";
 
 // Returns a node's state as [level, word].
@@ -143,7 +139,7 @@ function stateOf(node) {
   // A primary that is well also refuses while the cluster is down, but it is not the cause.
   if (node.slots_refused) return [node.shard_down ? "critical" : "warning", "Not serving"];
   if (node.stats?.problem) return [node.slot_count > 0 ? "critical" : "warning", "Not serving"];
-  if (node.stats && isFull(node.stats)) return ["warning", "Memory full"];
+  if (node.stats?.nearly_full) return ["warning", "Memory full"];
   if (node.link === "down") return ["warning", "Link down"];
   if (node.lag?.ack_age_ms > ACK_AGE_MAX_MS) return ["warning", "Lagging"];
   return node.draining ? ["changing", "Draining"] : ["ok", "Up"];
@@ -530,10 +526,6 @@ function showIndexes(model) {
   }).sort((a, b) => b.fails - a.fails || b.index.bytes - a.index.bytes);
   byId("indexes-section").hidden = all.length === 0;
   byId("index-filter").hidden = all.length <= INDEXES_FOLDED;
-  byId("login").hidden = all.every(({ index }) => index.name !== null);
-  patch(byId("login-note"), view.hasLoginFailed ? "That login shows no names."
-    : "A name is shown to users who may read the index.",
-        location.protocol === "http:" && " This connection is not encrypted.");
 
   const plain = text => text.normalize().toLowerCase();
   const word = byId("index-filter").hidden ? "" : plain(byId("index-filter").value.trim());
@@ -548,6 +540,58 @@ function showIndexes(model) {
   const isRough = areSumsRough(model);
   patch(byId("indexes"), rows.map(row => indexRow(row, isRough)),
         rows.length === 0 && h("li.empty", {}, "No index matches"));
+}
+
+// ---- usage ----
+
+const USAGE_KINDS = [["databases", "Database"], ["tags", "Hash tag"], ["prefixes", "Prefix"]];
+
+// The bar shows the share of the memory or of the CPU time, whichever is greater. As in usage.c,
+// the CPU time of a nearly idle cluster counts for little.
+const usageShare = (row, usage) => Math.max(row.bytes / Math.max(usage.bytes, 1),
+                                            row.cpu_us_per_s / Math.max(usage.cpu_us_per_s, 50000));
+
+// One database alone would only repeat the totals.
+const usageRowsOf = ({ usage }) => (usage ? USAGE_KINDS : []).flatMap(([kind, title]) =>
+  (kind === "databases" && usage.databases.length === 1 ? [] : usage[kind])
+    .filter(row => usageShare(row, usage) >= 0.01).map(row => ({ title, row })));
+
+function usageRow({ title, row }, usage) {
+  const name = row.name === undefined ? h("b", {}, row.db)
+    : [row.name === null ? h("span.muted", {}, "(name hidden)") : h("b", {}, h("bdi", {}, row.name)),
+       row.db > 0 && ` in database ${row.db}`];
+  const figures = [row.bytes > 0 && bytes(row.bytes),
+                   row.cpu_us_per_s >= 500 && `${(row.cpu_us_per_s / 1e4).toFixed(1)}% of a core`];
+  return h("li", {}, h("span", {}, `${title} `, name),
+           meter(usageShare(row, usage), { "aria-hidden": "true" }),
+           h("span", {}, figures.filter(Boolean).join(" · ")));
+}
+
+function showUsage({ status }) {
+  const rows = usageRowsOf(status);
+  byId("usage-section").hidden = rows.length === 0;
+  patch(byId("usage-note"), "largest first, estimated",
+        status.usage?.complete === false && "; some shards have not reported");
+  patch(byId("usage"), rows.map(row => usageRow(row, status.usage)));
+}
+
+// ---- the login for names ----
+
+const isHidden = ({ name }) => name === null;
+const namedRowsOf = status => [...status.indexes,
+  ...usageRowsOf(status).map(({ row }) => row).filter(row => row.name !== undefined)];
+
+// The form stands in the first section that hides names.
+function showLogin({ status }) {
+  const form = byId("login");
+  const hidesIndexes = status.indexes.some(isHidden);
+  const list = byId(hidesIndexes ? "indexes" : "usage");
+  form.hidden = !namedRowsOf(status).some(isHidden);
+  if (form.nextElementSibling !== list) list.before(form);
+  patch(byId("login-note"), view.hasLoginFailed ? "That login shows no names."
+    : hidesIndexes ? "A name is shown to users who may read the index."
+    : "Names are shown to users who may read all keys and run USAGE.",
+        location.protocol === "http:" && " This connection is not encrypted.");
 }
 
 // ---- hot keys ----
@@ -591,7 +635,7 @@ function memoryOf(stats) {
   const share = stats.used_bytes / stats.maxmemory_bytes;
   return h("div", { title: `maxmemory is ${bytes(stats.maxmemory_bytes)}` },
            bytes(stats.used_bytes), h("small", {}, ` ${Math.round(100 * share)}%`),
-           meter(share, { "aria-hidden": "true" }, isFull(stats) ? "full" : ""));
+           meter(share, { "aria-hidden": "true" }, stats.nearly_full ? "full" : ""));
 }
 
 function persistenceOf({ details }, model) {
@@ -790,7 +834,7 @@ function show() {
   if (!model) return;
   byId("content").hidden = false;
   for (const part of [showFrame, showTotals, showGraphs, showSlots, showStandby, showWork,
-                      showNodes, showIndexes, showHotKeys, showEvents])
+                      showNodes, showIndexes, showUsage, showLogin, showHotKeys, showEvents])
     part(model);
 }
 
@@ -824,7 +868,7 @@ async function poll() {
       collectSample(outcome.status);
       noteFinding(outcome.status);
       noteOwners(outcome.status);
-      if (login) view.hasLoginFailed = outcome.status.indexes.every(index => index.name === null);
+      if (login) view.hasLoginFailed = namedRowsOf(outcome.status).every(isHidden);
     }
   }
   setTimeout(poll, POLL_MS);

@@ -22,6 +22,33 @@ TEST_LOOP(the_page_port_the_standby_and_the_indexes_are_independent, 0, 8)
     buffer_fini(&message);
 }
 
+TEST(usage_is_not_taken_for_statistics_and_arrives_whole_or_not_at_all)
+{
+    struct usage_report read, sent = { .total.bytes = 9 };
+    usage_add_row(&sent, USAGE_TAG, 3, BYTES("a\0b"), (struct usage_amounts){ 1, 2, 3, 4 });
+    struct buffer messages[2] = { 0 };
+    stats_write_usage_question(&messages[0]);
+    stats_write_usage(&sent, &messages[1]);
+    for (size_t i = 0; i < 2; i++) {
+        struct bytes message = buffer_bytes(&messages[i]), events;
+        ck_assert(stats_is_usage_question(message) == (i == 0));
+        ck_assert_int_ne(stats_read_question(message, &(struct stats_question){ 0 }), ERR_NONE);
+        ck_assert_int_ne(stats_read_answer(message, &(struct node_stats){ 0 }, &events), ERR_NONE);
+    }
+    ck_assert_int_eq(stats_read_usage(buffer_bytes(&messages[1]), &read), ERR_NONE);
+    ck_assert_uint_eq(read.total.bytes, 9);
+    ck_assert(read.count == 1 && read.rows->kind == USAGE_TAG && read.rows->db == 3);
+    ck_assert(bytes_equal(usage_row_name(read.rows), BYTES("a\0b")));
+    ck_assert_uint_eq(read.rows->amounts.cpu_us_per_s, 4);
+    usage_fini(&read);
+    messages[1].data[7]--; /* the length in the header */
+    messages[1].size--;
+    ck_assert_int_eq(stats_read_usage(buffer_bytes(&messages[1]), &read), ERR_MALFORMED);
+    usage_fini(&sent);
+    buffer_fini(&messages[0]);
+    buffer_fini(&messages[1]);
+}
+
 TEST(an_unknown_standby_state_is_refused)
 {
     struct node_stats stats = { .has_standby = true };

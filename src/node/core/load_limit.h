@@ -1,0 +1,15 @@
+/* How full this node is. */
+#ifndef EIR_NODE_CORE_LOAD_LIMIT_H
+#define EIR_NODE_CORE_LOAD_LIMIT_H
+
+#include "base/units.h"
+
+struct node;
+
+/* The memory that counts against the limit, and the limit up to which the planner fills a node. */
+uint64_t load_used_bytes(const struct node *node);
+uint64_t load_limit_bytes(const struct node *node);
+/* That limit for a node without maxmemory. There is none if the machine's size is unknown. */
+uint64_t load_machine_limit_bytes(const struct node *node);
+
+#endif
