@@ -31,6 +31,7 @@ static const char *const names[CLI_VERB_COUNT] = {
     [CLI_VERB_CHECK] = "--cluster check",
     [CLI_VERB_INFO] = "--cluster info",
     [CLI_VERB_EVENTS] = "--cluster events",
+    [CLI_VERB_USAGE] = "--cluster usage",
     [CLI_VERB_FIX] = "--cluster fix",
     [CLI_VERB_RECOVER] = "--cluster recover",
     [CLI_VERB_RESHARD] = "--cluster reshard",

@@ -5,6 +5,7 @@ import re
 
 import cli
 import eirtest
+import one_shard
 from eirtest import wait_until
 from formats.search_replies import as_map
 from web.pages import PATIENT, PagesCase, ask, give_pages, status
@@ -176,6 +177,16 @@ class Shards(PagesCase):
         self.assertEqual((found["ok"], len(found["shards"])), (False, 2))
         self.assertIn("was not reached", found["error"])
         wait_until(lambda: not status(viewer)["usage"]["complete"], 30)
+
+    def test_a_cluster_that_hides_itself_is_summed_too(self):
+        cluster = one_shard.Shard(cluster_node_timeout=15000)
+        self._servers += cluster.nodes
+        cluster.start()
+        wait_until(lambda: any(node.client().ask("SET", "a:1", "v") == "OK"
+                               for node in cluster.nodes), 30)
+        for node in cluster.nodes:
+            found = usage(node)
+            self.assertEqual((found["key_count"], len(found["shards"])), (1, 1))
 
     def test_every_node_tells_of_a_shard_that_is_nearly_full(self):
         cluster = self.start(shards=3, replicas=0)

@@ -87,6 +87,7 @@ static const struct verb cli_verbs[CLI_VERB_COUNT] = {
     [CLI_VERB_CHECK] = { "--cluster check a:1", "--cluster-search-multiple-owners" },
     [CLI_VERB_INFO] = { "--cluster info a:1", "" },
     [CLI_VERB_EVENTS] = { "--cluster events a:1", "--since --level --follow" },
+    [CLI_VERB_USAGE] = { "--cluster usage a:1", "" },
     [CLI_VERB_FIX] = { "--cluster fix a:1", MOVE "--cluster-search-multiple-owners "
                                                  "--cluster-fix-with-unreachable-primaries "
                                                  "--cluster-fix-with-unreachable-masters" },
