@@ -8,6 +8,7 @@
 #include "node/clients/stalled.h"
 #include "node/core/defrag.h"
 #include "node/core/state.h"
+#include "node/core/usage_meter.h"
 #include "node/migrate/migrate.h"
 #include "node/stop.h"
 #include "script/scripts.h"
@@ -218,6 +219,9 @@ static void print_limit(struct node *node, struct info_sink *sink)
         { "eir_memory_limit", INT(node_memory_limit(node)),
           GAUGE("eir_memory_limit_bytes",
                 "Limit in force: maxmemory, or else what data may take of a container; 0: none") },
+        { "eir_memory_unevictable", INT(usage_unevictable_bytes(node)),
+          GAUGE("eir_memory_unevictable_bytes",
+                "An estimate of the memory in use that eviction cannot free") },
     };
     info_add(sink, rows, COUNT_OF(rows));
     buffer_fini(&policy);

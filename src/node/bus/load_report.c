@@ -17,9 +17,6 @@
 #include "node/repl/follow.h"
 #include "search/catalog.h"
 
-/* The share of the machine's memory that counts as available for data. The rest is for buffers and
- * fragmentation. */
-#define LIMIT_PERCENT 70
 /* How many keys and sampled elements have their memory measured in one turn. That takes about 0.2
  * ms. */
 #define SLICE_EFFORT 4096
@@ -55,25 +52,6 @@ struct load_report {
     time_ms rest_until_ms;
     bool lacks_memory; /* see review_memory */
 };
-
-uint64_t load_used_bytes(const struct node *node)
-{
-    size_t (*simulated)(void) = node->options.snapshot_memory;
-    return simulated != NULL ? simulated() : memory_lasting();
-}
-
-uint64_t load_machine_limit_bytes(const struct node *node)
-{
-    if (node->options.memory_total == 0) return INT64_MAX;
-    if (node->options.is_contained) return container_data_limit(node->options.memory_total);
-    return (uint64_t)node->options.memory_total / 100 * LIMIT_PERCENT;
-}
-
-uint64_t load_limit_bytes(const struct node *node)
-{
-    size_t limit = node_memory_limit(node);
-    return limit > 0 ? limit : load_machine_limit_bytes(node);
-}
 
 static bool differs(uint64_t now, uint64_t before, unsigned part)
 {

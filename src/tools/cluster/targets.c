@@ -30,6 +30,7 @@ bool target_read_state(struct remote_node *server, struct target_state *state)
     struct bytes mark = info_reply_find(info, "eir_restore_mark");
     bool hides_cluster = info_reply_find(info, "eir_client_mode").size > 0;
     uint64_t used = info_reply_unsigned(info, "used_memory");
+    uint64_t memory_max = info_reply_unsigned(info, "maxmemory");
     *state = (struct target_state){
         .can_restore = mark.size > 0,
         .is_cluster = info_reply_unsigned(info, "cluster_enabled") == 1 || hides_cluster,
@@ -37,10 +38,10 @@ bool target_read_state(struct remote_node *server, struct target_state *state)
         .is_primary = info_reply_equals(info, "role", "master"),
         .has_keys = info->text.size > 0 && strstr(info->text.data, ":keys=") != NULL,
         .mark = mark.size > 0 ? restore_mark_parse(mark) : (struct restore_mark){ 0 },
-        .memory_max = info_reply_unsigned(info, "maxmemory"),
+        .memory_max = MAX(memory_max, info_reply_unsigned(info, "eir_memory_limit")),
         .memory_at_start = info_reply_unsigned(info, "used_memory_startup"),
         .memory_counted = used - MIN(used, info_reply_unsigned(info, "mem_not_counted_for_evict")),
-        .can_evict = can_evict(info),
+        .can_evict = memory_max > 0 && can_evict(info),
         .is_freeing = info_reply_unsigned(info, "lazyfree_pending_objects") > 0,
         .evicted_count = info_reply_unsigned(info, "evicted_keys"),
         .replica_count = info_reply_unsigned(info, "connected_slaves"),

@@ -1,0 +1,28 @@
+/* The memory in use, and the size of the node that the planner goes by. */
+#include "node/core/load_limit.h"
+
+#include "base/memory.h"
+#include "node/core/state.h"
+
+/* The share of the machine's memory that counts as available for data. The rest is for buffers and
+ * fragmentation. */
+#define LIMIT_PERCENT 70
+
+uint64_t load_used_bytes(const struct node *node)
+{
+    size_t (*simulated)(void) = node->options.snapshot_memory;
+    return simulated != NULL ? simulated() : memory_lasting();
+}
+
+uint64_t load_machine_limit_bytes(const struct node *node)
+{
+    if (node->options.memory_total == 0) return INT64_MAX;
+    if (node->options.is_contained) return container_data_limit(node->options.memory_total);
+    return (uint64_t)node->options.memory_total / 100 * LIMIT_PERCENT;
+}
+
+uint64_t load_limit_bytes(const struct node *node)
+{
+    size_t limit = node_memory_limit(node);
+    return limit > 0 ? limit : load_machine_limit_bytes(node);
+}
