@@ -159,7 +159,6 @@ void slot_samples_take(struct engine *engine, const struct sampled_request *requ
     struct slot_sample *sample = &second->samples[second->count++];
     *sample = (struct slot_sample){ .entry = request->entry,
                                     .weight = weight,
-                                    .cost = (float)request->cost,
                                     .db = request->db,
                                     .slot = -1,
                                     .is_measured = request->is_measured };

@@ -47,7 +47,6 @@ void engine_note_cpu(struct engine *engine, time_ms now_ms, time_us cpu_us);
 struct slot_sample {
     const struct command_entry *entry;
     float weight; /* the cost of all requests that the sample stands for */
-    float cost;   /* that of the sampled request */
     uint32_t db;
     int16_t slot;
     uint8_t subject : 2;

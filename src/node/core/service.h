@@ -146,7 +146,7 @@ struct service {
 #define SERVICE_FIELD(member)                                                                      \
     .size = sizeof(*((struct node *)NULL)->member), .field = offsetof(struct node, member)
 
-#define SERVICES_MAX 64
+#define SERVICES_MAX 72
 
 /* The services of a node. Functions that every turn calls are gathered in lists that end with NULL,
  * so that a service without such a function costs nothing. */
