@@ -272,6 +272,7 @@ struct snapshot {
     struct snapshot_options options;
     struct snapshot_encoder *encoder;
     struct slot_stream stream;
+    struct spill_queues queues;
 };
 
 static void snapshot_open(struct snapshot *snapshot, struct world *world, enum format format)
@@ -286,7 +287,8 @@ static void snapshot_open(struct snapshot *snapshot, struct world *world, enum f
                      .is_commands = format != FORMAT_RDB },
     };
     if (format == FORMAT_MIGRATION) {
-        slot_stream_init(&snapshot->stream, false);
+        list_init(&snapshot->queues.all);
+        slot_stream_init(&snapshot->stream, &snapshot->queues, false);
         slot_stream_open(&snapshot->stream, world->keyspace,
                          (struct snapshot_iterator_options){ 0 });
     } else {
@@ -297,8 +299,10 @@ static void snapshot_open(struct snapshot *snapshot, struct world *world, enum f
 
 static void snapshot_close(struct snapshot *snapshot)
 {
-    if (snapshot->is_open && snapshot->format == FORMAT_MIGRATION)
+    if (snapshot->is_open && snapshot->format == FORMAT_MIGRATION) {
         slot_stream_fini(&snapshot->stream);
+        LIST_EACH(&snapshot->queues.all, struct spill_queue, queue, link) memory_free(queue);
+    }
     snapshot_encoder_destroy(snapshot->encoder);
     *snapshot = (struct snapshot){ 0 };
 }
@@ -310,7 +314,7 @@ static bool snapshot_step(struct snapshot *snapshot, size_t bytes)
     if (snapshot->format == FORMAT_MIGRATION) {
         slot_stream_read(&snapshot->stream, bytes);
         if (snapshot->stream.iterator != NULL) return false;
-        struct output *front = &snapshot->stream.front;
+        struct output *front = &snapshot->stream.front->back;
         for (struct iovec slice; front->size > 0 && output_slices(front, &slice, 1) > 0;) {
             buffer_append(&written, bytes_of(slice.iov_base, slice.iov_len));
             output_consume(front, slice.iov_len);
