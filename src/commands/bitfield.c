@@ -151,6 +151,8 @@ static void operations_run(struct call *call, const struct operations *operation
     bool is_found = operations->size_written > 0 ? call_string_for_write(call, &target.key, &entry)
                                                  : call_string_for_read(call, &target.key, &entry);
     if (!is_found) return;
+    if (operations->size_written > 0 && !string_edit_fits(call, entry, operations->size_written))
+        return;
     if (entry != NULL) target.text = entry_string(entry, &scratch);
     target.size = MAX(operations->size_written, target.text.size);
     target.is_grown = target.size > target.text.size;

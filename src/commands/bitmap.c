@@ -30,6 +30,7 @@ static void setbit(struct call *call)
     bool was = bits_get(before, offset);
     /* What changes nothing is no write: neither watched, told nor propagated. */
     if (was != bit || before.size < needed) {
+        if (!string_edit_fits(call, entry, needed)) return;
         char *text = keyspace_open_string(call->keyspace, call->access, &key, needed - 1, 1);
         unsigned mask = 0x80u >> offset % 8;
         unsigned byte = (unsigned char)text[offset / 8];
@@ -307,6 +308,10 @@ static void bitop(struct call *call)
     struct source *sources = sources_read(call, 3, &size);
     if (sources == NULL) return;
     struct key key = call_key(call, 2);
+    if (!new_value_fits(call, &key, size)) {
+        memory_free(sources);
+        return;
+    }
     if (size > 0) {
         put_combined(call, &key, sources, &combination);
         call_notify(call, NOTIFY_STRING, "set", &key);

@@ -1,21 +1,7 @@
 /* How large a command may let a Bloom filter grow, and the errors beyond that. */
 #include "base/error_text.h"
-#include "base/memory.h"
 #include "commands/bloom.h"
 #include "engine/room.h"
-
-/* Like any write, one of a filter may pass maxmemory by a little. */
-#define OVERRUN_MAX MIB
-
-/* A short command can ask for a large filter, so the engine's check before the command is not
- * enough. With eviction, other keys make room afterwards, unless this key alone is too large. */
-static uint64_t memory_max_of(const struct engine_settings *settings, uint64_t size)
-{
-    if (settings->memory_max == 0) return UINT64_MAX;
-    if (settings->may_evict) return MAX(settings->memory_max, OVERRUN_MAX);
-    size_t room = settings->memory_max - MIN(memory_lasting(), settings->memory_max);
-    return size + MAX(room, OVERRUN_MAX);
-}
 
 /* A write that a primary, an AOF or the source of a slot has accepted must be applied, whatever
  * this node's limits are. */
@@ -24,7 +10,7 @@ struct bloom_limits bloom_limits_of(const struct call *call, enum bloom_kind kin
     if (call_is_replayed(call)) return BLOOM_LIMITS_WIDEST;
     const struct engine_settings *settings = engine_settings(call->engine);
     struct bloom_limits limits = bloom_client_limits(bloom_rules_of(call), kind);
-    limits.memory_max = memory_max_of(settings, size);
+    limits.memory_max = engine_value_size_max(call->engine, size, 0);
     /* A slot migration sends a key of valkey-bloom's kind as one bulk string. */
     if (kind == BLOOM_VALKEY)
         limits.size_max = MIN(limits.size_max, (uint64_t)settings->bulk_size_max);

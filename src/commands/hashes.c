@@ -1,6 +1,7 @@
 /* Hashes: setting, getting and removing fields. */
 #include "commands/hashes.h"
 #include "commands/rows.h"
+#include "commands/sizes.h"
 
 /* --- setting ----------------------------------------------------------------------------- */
 
@@ -90,8 +91,12 @@ static void hmget(struct call *call)
 {
     const struct hash *hash;
     if (!call_hash_for_read(call, 1, &hash)) return;
+    struct output_mark start = resp_begin(call->writer);
     reply_array(call, call->argc - 2);
-    for (uint32_t i = 2; i < call->argc; i++) reply_field(call, hash, call_arg(call, i));
+    for (uint32_t i = 2; i < call->argc; i++) {
+        reply_field(call, hash, call_arg(call, i));
+        if (!reply_fits(call, start)) return;
+    }
 }
 
 enum parts { FIELDS = 1, VALUES = 2 };

@@ -1,6 +1,7 @@
 /* Keys whatever they hold: DEL, EXISTS, TYPE, RENAME, COPY, MOVE, RANDOMKEY. */
 #include "commands/overwrite.h"
 #include "commands/rows.h"
+#include "commands/sizes.h"
 #include "commands/unsupported.h"
 
 static void del(struct call *call)
@@ -140,6 +141,7 @@ static void copy(struct call *call)
         has_source &&
         (replaces || keyspace_find_to_change(call->keyspace, call->access, &to) == NULL);
     if (is_possible) {
+        if (!copy_fits(call, &to, source)) return;
         bool is_over = overwrites_as_new(call, &to);
         keyspace_copy(call->keyspace, call->access, &from, &to);
         if (is_over) call_notify(call, NOTIFY_NEW, "new", &to);

@@ -6,6 +6,7 @@
 #include "commands/patterns.h"
 #include "commands/rows.h"
 #include "commands/scan_elements.h"
+#include "commands/sizes.h"
 #include "engine/intercept.h"
 #include "keyspace/inline.h"
 #include <stdio.h>
@@ -146,6 +147,7 @@ static void keys(struct call *call)
     do {
         scan.cursor = keyspace_scan(call->keyspace, call->access, (uint32_t)call->session->db, slot,
                                     scan.cursor, 1000, visit_key, &scan);
+        if (!reply_fits(call, mark)) return;
     } while (scan.cursor != 0);
     resp_end_array(call->writer, mark, scan.found);
 }

@@ -1,5 +1,7 @@
-/* Sizes: proto-max-bulk-len is also the limit of what commands build up. */
+/* Sizes: proto-max-bulk-len and the memory that is left limit what commands build up. */
 #include "commands/sizes.h"
+#include "base/error_text.h"
+#include "base/memory.h"
 #include "base/number.h"
 
 static uint64_t size_max(const struct call *call)
@@ -14,6 +16,53 @@ bool string_size_is_allowed(struct call *call, uint64_t size)
 {
     if (size <= size_max(call)) return true;
     reply_error(call, "ERR string exceeds maximum allowed size (proto-max-bulk-len)");
+    return false;
+}
+
+static bool value_fits(struct call *call, uint64_t size, uint64_t kept, uint64_t replaced)
+{
+    if (call_is_replayed(call) || size <= engine_value_size_max(call->engine, kept, replaced))
+        return true;
+    reply_error(call, engine_oom_error(call->engine));
+    return false;
+}
+
+bool string_edit_fits(struct call *call, const struct entry *entry, uint64_t size)
+{
+    uint64_t before = entry == NULL ? 0 : entry_string_size(entry);
+    size = MAX(size, before);
+    if (size <= ROOM_OVERRUN_MAX) return true;
+    /* A string that a reply still refers to is copied first. */
+    struct shared *shared = entry == NULL ? NULL : entry_string_shared(entry);
+    if (shared != NULL && shared_is_shared(shared)) return value_fits(call, size, 0, before);
+    return size - before <= ROOM_OVERRUN_MAX || value_fits(call, size, before, 0);
+}
+
+bool new_value_fits(struct call *call, const struct key *key, uint64_t size)
+{
+    if (size <= engine_value_size_max(call->engine, 0, 0)) return true;
+    struct access access = { .wall_ms = call->access->wall_ms, .ignores_expiry = true };
+    const struct entry *old = keyspace_peek(call->keyspace, &access, key);
+    return value_fits(call, size, 0, old == NULL ? 0 : entry_memory(old, 0));
+}
+
+bool copy_fits(struct call *call, const struct key *key, const struct entry *source)
+{
+    if (engine_value_size_max(call->engine, 0, 0) == UINT64_MAX) return true;
+    /* A string's copy has no spare capacity. A collection is measured whole, as it is copied. */
+    bool is_string = entry_type(source) == VALUE_STRING;
+    size_t size = is_string ? entry_string_size(source) : entry_memory(source, 0);
+    return new_value_fits(call, key, size);
+}
+
+/* Long strings are sent from where they are, so a reply of those takes next to no memory. */
+bool long_reply_fits(struct call *call, struct output_mark start)
+{
+    struct output *output = call->writer->output;
+    if (output->memory <= ROOM_OVERRUN_MAX || !engine_fills_container(call->engine)) return true;
+    output_rewind(output, start);
+    memory_purge(); /* or the next command would count on room that is still resident */
+    reply_error(call, error_reply_beyond_container);
     return false;
 }
 

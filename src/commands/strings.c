@@ -3,6 +3,7 @@
 #include "base/number.h"
 #include "commands/expiry.h"
 #include "commands/rows.h"
+#include "commands/sizes.h"
 #include "commands/unsupported.h"
 #include "engine/wait/synchronous.h"
 
@@ -21,6 +22,7 @@ static void get(struct call *call)
 
 static void mget(struct call *call)
 {
+    struct output_mark start = resp_begin(call->writer);
     reply_array(call, call->argc - 1);
     for (uint32_t i = 1; i < call->argc; i++) {
         struct key key = call_key(call, i);
@@ -29,6 +31,7 @@ static void mget(struct call *call)
             reply_null(call);
         else
             reply_string(call, entry);
+        if (!reply_fits(call, start)) return;
     }
 }
 

@@ -92,6 +92,7 @@ static void append(struct call *call)
     if (!call_string_for_write(call, &key, &entry)) return;
     size_t size = entry == NULL ? 0 : entry_string_size(entry);
     if (!string_size_is_allowed(call, (uint64_t)size + more.size)) return;
+    if (!string_edit_fits(call, entry, (uint64_t)size + more.size)) return;
     size = keyspace_append(call->keyspace, call->access, &key, more);
     call_notify(call, NOTIFY_STRING, "append", &key);
     reply_integer(call, (int64_t)size);
@@ -115,6 +116,7 @@ static void setrange(struct call *call)
         return;
     }
     if (!string_size_is_allowed(call, (uint64_t)offset + value.size)) return;
+    if (!string_edit_fits(call, entry, (uint64_t)offset + value.size)) return;
     size = MAX(size, (size_t)offset + value.size);
     char *text =
         keyspace_open_string(call->keyspace, call->access, &key, (size_t)offset, value.size);

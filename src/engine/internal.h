@@ -64,7 +64,8 @@ struct room {
     bool is_lacking;     /* above the limit, and nothing may go: OOM */
     bool is_evicting;    /* still above the limit: the next turn goes on */
     bool is_distant;     /* a container's limit is too far away for this turn to reach it */
-    bool is_exhausted;   /* see engine_set_exhausted */
+    size_t used_max;     /* see engine_set_container_room; 0: no bound */
+    bool is_exhausted;   /* the container has no room left */
     size_t imported;     /* bytes of slot imports that may yet fail: no key goes for them */
     size_t reserved;     /* see engine_reserve_room */
     uint64_t over_since; /* ticks; 0: not above it */

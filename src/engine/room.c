@@ -114,9 +114,39 @@ void engine_reserve_room(struct engine *engine, size_t bytes)
     engine->room.reserved = bytes;
 }
 
-void engine_set_exhausted(struct engine *engine, bool is_exhausted)
+void engine_set_container_room(struct engine *engine, size_t bytes, size_t used)
 {
-    engine->room.is_exhausted = is_exhausted;
+    engine->room.is_exhausted = bytes == 0;
+    engine->room.used_max = used + bytes;
+}
+
+static uint64_t container_room(const struct engine *engine)
+{
+    size_t used_max = engine->room.used_max;
+    if (used_max == 0) return UINT64_MAX;
+    return engine->room.is_exhausted ? 0 : used_max - MIN(memory_used(), used_max);
+}
+
+bool engine_fills_container(const struct engine *engine)
+{
+    return container_room(engine) == 0;
+}
+
+/* With eviction, other keys make room afterwards, unless this value alone is too large. */
+static uint64_t size_within_limit(const struct engine *engine, uint64_t kept, uint64_t replaced)
+{
+    size_t limit = engine->settings.memory_max;
+    if (limit == 0) return UINT64_MAX;
+    if (engine->settings.may_evict) return MAX(limit, ROOM_OVERRUN_MAX);
+    return kept + MAX(limit - MIN(memory_lasting(), limit) + replaced, ROOM_OVERRUN_MAX);
+}
+
+uint64_t engine_value_size_max(const struct engine *engine, uint64_t kept, uint64_t replaced)
+{
+    /* A write that a primary, an AOF or the source of a slot has accepted must be applied. */
+    if (engine->running != NULL && session_is_stream(engine->running)) return UINT64_MAX;
+    uint64_t size = size_within_limit(engine, kept, replaced), room = container_room(engine);
+    return room == UINT64_MAX ? size : MIN(size, kept + MAX(room, ROOM_OVERRUN_MAX));
 }
 
 const char *engine_oom_error(const struct engine *engine)

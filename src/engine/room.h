@@ -1,4 +1,5 @@
-/* What maxmemory means for work that is no command: restoring a backup, and building an index. */
+/* What the memory limit means for commands that take much at once, and for work that is no command:
+ * restoring a backup, and building an index. */
 #ifndef EIR_ENGINE_ROOM_H
 #define EIR_ENGINE_ROOM_H
 
@@ -7,8 +8,20 @@
 /* From now on, so many bytes count as used, since indexes are about to take them. */
 void engine_reserve_room(struct engine *engine, size_t bytes);
 
-/* The process is near its container's limit, whatever its data take. So there is no room. */
-void engine_set_exhausted(struct engine *engine, bool is_exhausted);
+/* The container had room for so many more bytes when `used` were in use. With none, writes
+ * are refused, whatever the data take. */
+void engine_set_container_room(struct engine *engine, size_t bytes, size_t used);
+
+/* The size up to which the running command may build a value, or UINT64_MAX. The check before a
+ * command is not enough, since a short one can ask for a large value. `kept` bytes of the value are
+ * allocated already, and `replaced` other bytes are freed once it is built. */
+uint64_t engine_value_size_max(const struct engine *engine, uint64_t kept, uint64_t replaced);
+
+/* A command may take this much beyond any limit. */
+#define ROOM_OVERRUN_MAX MIB
+
+/* Whether the memory in use has taken all the room that the container had. */
+bool engine_fills_container(const struct engine *engine);
 
 /* The error for a command that is refused at the limit. */
 const char *engine_oom_error(const struct engine *engine);

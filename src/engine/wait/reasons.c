@@ -56,6 +56,10 @@ static const struct wait_row rows[WAIT_REASON_COUNT] = {
     [WAIT_AOF_BACKLOG] = {
         .name = "aof_backlog", .stops = CMD_WRITE,
         .summary = "The AOF is too far behind the writes, or its base file is being written." },
+    [WAIT_SNAPSHOT_BACKLOG] = {
+        .name = "snapshot_backlog", .stops = CMD_WRITE, .pauses = PAUSES_DATA,
+        .summary = "Memory is near the container's limit, and a snapshot has yet to write the old "
+                   "values of changed keys." },
     [WAIT_SHUTDOWN] = {
         .name = "shutdown", .stops = CHANGES, .pauses = PAUSES_STREAM,
         .summary = "The node is shutting down." },

@@ -6,6 +6,7 @@
 
 #include "base/memory.h"
 #include "engine/room.h"
+#include "node/core/effects.h"
 #include "node/core/state.h"
 
 /* The reserve is for the program, fragmentation, the buffers of clients and replicas, and the keys
@@ -39,18 +40,23 @@ static size_t share_of(const struct node *node, unsigned percent)
     return node->options.memory_total / 100 * percent;
 }
 
-/* A measurement takes some microseconds, so it lasts until a hundredth of the limit is taken. */
+/* A measurement takes some microseconds, so it lasts until a hundredth of the limit is taken or
+ * freed. Buffers are watched apart, since they may grow just as fast as deleted keys are freed. */
 static size_t resident_bytes(struct node *node)
 {
     struct container_sample *sample = &node->container;
     size_t used = memory_used();
-    if (node->clock.now_ms < sample->valid_until_ms && used < sample->used + share_of(node, 1))
-        return sample->resident;
+    size_t waiting = memory_waiting(MEMORY_SNAPSHOTS) + memory_waiting(MEMORY_REPLIES);
+    size_t step = share_of(node, 1);
+    bool has_changed = used >= sample->used + step || used + step <= sample->used ||
+                       waiting >= sample->waiting + step;
+    if (node->clock.now_ms < sample->valid_until_ms && !has_changed) return sample->resident;
     struct node_measures measures = { 0 };
     if (node->options.measure != NULL) node->options.measure(&measures);
-    *sample = (struct container_sample){ .resident = measures.resident_bytes,
-                                         .used = used,
-                                         .valid_until_ms = node->clock.now_ms + SAMPLE_MS };
+    sample->resident = measures.resident_bytes;
+    sample->used = used;
+    sample->waiting = waiting;
+    sample->valid_until_ms = node->clock.now_ms + SAMPLE_MS;
     return sample->resident;
 }
 
@@ -71,9 +77,23 @@ bool container_is_exhausted(const struct node *node)
            total / 2 + container_data_limit(total) / 2 + memory_waiting(MEMORY_GARBAGE);
 }
 
+static void purge_allocator(void *unused)
+{
+    (void)unused;
+    memory_purge();
+}
+
 void container_review(struct node *node)
 {
     if (!node->options.is_contained) return;
-    engine_set_exhausted(node->engine, container_sets_limit(node) &&
-                                           resident_bytes(node) > share_of(node, FULL_PERCENT));
+    struct container_sample *sample = &node->container;
+    size_t resident = resident_bytes(node), full = share_of(node, FULL_PERCENT);
+    /* The allocator adds a page to each block of 16 KiB, so what is resident grows faster. */
+    size_t room = (full - MIN(resident, full)) / 4 * 3;
+    engine_set_container_room(node->engine, room, sample->used);
+    /* The allocator would keep its free pages for ten seconds, and writes be refused that long. */
+    if (resident <= share_of(node, TIGHT_PERCENT) || node->clock.now_ms < sample->next_purge_ms)
+        return;
+    sample->next_purge_ms = node->clock.now_ms + SAMPLE_MS;
+    node_free_later(node, sample, purge_allocator);
 }

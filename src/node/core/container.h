@@ -8,8 +8,9 @@ struct node;
 
 /* The last measurement of the process. */
 struct container_sample {
-    size_t resident, used;
+    size_t resident, used, waiting;
     time_ms valid_until_ms;
+    time_ms next_purge_ms;
 };
 
 /* What data may take of a container of `total` bytes. */
@@ -21,13 +22,14 @@ size_t node_memory_limit(const struct node *node);
 bool container_sets_limit(const struct node *node);
 
 /* These are false without a container's limit. */
-/* Whether the process has more than its data may take, so that a load should make room. */
+/* Whether the process has more than its data may take, so that a load should make room, and
+ * writers should not run ahead of a snapshot. */
 bool container_is_tight(struct node *node);
 /* Whether the kernel is about to kill the process, and no freeing that is under way will help. */
 bool container_is_exhausted(const struct node *node);
 
-/* Before the clients of a turn: refuses writes if the process is near the limit, although its data
- * are not. */
+/* Before the clients of a turn: tells the engine how far the process is from the limit, whatever
+ * its data take, and gives free pages back if that is not far. */
 void container_review(struct node *node);
 
 #endif

@@ -239,6 +239,27 @@ static void snapshot_jobs_turn(struct node *node)
     node_mark(node, "snapshots");
 }
 
+/* Only bytes count that leave memory at the pace of this node and its disk. Writers must not wait
+ * for a replica. */
+static bool snapshot_jobs_are_behind(const struct node *node)
+{
+    LIST_EACH(&snapshot_jobs_of(node)->all, const struct snapshot_job, snapshot, link)
+    {
+        if (snapshot->encoder == NULL) continue;
+        if (snapshot_encoder_chunks(snapshot->encoder)->size >= HURRY_BYTES) return true;
+        if (snapshot_encoder_deferred_size(snapshot->encoder) >= HURRY_BYTES) return true;
+    }
+    return false;
+}
+
+/* A change to an unread key copies its old value, and the hole that it leaves in a slab cannot hold
+ * the copy. So even deletions raise the resident memory, as fast as they outrun the worker. */
+static void throttle_writers(struct node *node)
+{
+    bool is_behind = snapshot_jobs_are_behind(node) || spills_are_behind(node);
+    wait_switch(node->engine, WAIT_SNAPSHOT_BACKLOG, is_behind && container_is_tight(node));
+}
+
 static bool can_step(const struct node *node, const struct snapshot_job *snapshot)
 {
     return may_read(node, snapshot) || has_work(node, snapshot);
@@ -299,6 +320,7 @@ const struct service snapshot_jobs_service = {
     .name = "snapshot_jobs",
     .create = snapshot_jobs_init,
     .destroy = snapshot_jobs_fini,
+    .turn[PHASE_BEFORE_CLIENTS] = throttle_writers,
     .turn[PHASE_AFTER_CLIENTS] = snapshot_jobs_turn,
     .deadline = snapshot_jobs_deadline,
     .is_busy = snapshot_jobs_are_busy,

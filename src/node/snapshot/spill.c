@@ -162,6 +162,15 @@ static bool wants_write(const struct spill_queues *queues, const struct spill_qu
     return queue->back.size > queues->memory_usual && !queue->refusal;
 }
 
+bool spills_are_behind(const struct node *node)
+{
+    LIST_EACH(&queues_of(node)->all, const struct spill_queue, queue, link)
+    {
+        if (!queue->is_lost && wants_write(queues_of(node), queue)) return true;
+    }
+    return false;
+}
+
 static bool wants_read(const struct spill_queues *queues, const struct spill_queue *queue)
 {
     return queue->middle_size > 0 && queue->front.size < queues->memory_usual / 2;

@@ -16,6 +16,9 @@ struct spills {
 /* The options of a spool within repl-spill-limit. Only jobs of QUEUE_STREAM may use the spool. */
 struct spool_options spill_spool_options(const struct node *node);
 
+/* Whether a queue holds more than usual only because the disk has not caught up yet. */
+bool spills_are_behind(const struct node *node);
+
 extern const struct service spill_service;
 
 #endif

@@ -1,4 +1,5 @@
 """A server in a container with a memory limit, and without maxmemory."""
+import os
 import unittest
 
 import eirtest
@@ -9,6 +10,7 @@ LIMIT = 128 << 20
 DATA_LIMIT = 80 << 20
 VALUE = b"v" * 10000
 FULL = "OOM command not allowed when used memory is near the container's memory limit."
+LONG_REPLY = "OOM the reply does not fit within the container's memory limit."
 
 
 def fill(client, request=lambda i: ["SET", i, VALUE]):
@@ -48,7 +50,7 @@ class Limit(eirtest.TestCase):
     def test_a_full_server_reads_and_deletes_and_then_writes_again(self):
         self.begin()
         fill(self.client)
-        self.client.ask("SETRANGE", "last", 1 << 20, "x")  # the request's buffers are free now
+        self.client.ask("SETRANGE", "last", 1000000, "x")  # the request's buffers are free now
         self.assertEqual(self.client.call("GET", 0), VALUE)
         self.assertIn(FULL, str(self.client.ask("EVAL", "return redis.call('SET', 'a', 1)", 0)))
         self.assertEqual(self.client.call("DEL", *range(1000)), 1000)
@@ -74,6 +76,100 @@ class Limit(eirtest.TestCase):
         taken, _ = fill(self.client, lambda i: ["SET", i, VALUE[:500]])
         self.client.pipeline([["DEL", i] for i in range(taken) if i % 6])
         self.assertEqual(fill(self.client, lambda i: ["SET", "large%d" % i, VALUE])[1], FULL)
+        self.expect_within_limit()
+
+    def delete_most(self, count):
+        """Leaves a key in most pages, so that little goes back to the system."""
+        replies = self.client.pipeline([["DEL", i] for i in range(count) if i % 4])
+        self.assertEqual(set(replies), {1})
+
+    def fill_with_noise(self):
+        noise = os.urandom(1000)
+        return fill(self.client, lambda i: ["SET", i, noise])[0]
+
+    def test_deletions_do_not_outrun_a_save(self):
+        self.begin()
+        taken = self.fill_with_noise()
+        self.client.call("BGSAVE")
+        self.delete_most(taken)
+        self.assertEqual(self.client.call("SET", "a", VALUE), "OK")
+        wait_until(lambda: "Background saving terminated with success" in self.server.log())
+        self.expect_within_limit()
+        self.server.kill()
+        with self.server.start().client() as client:
+            self.assertEqual(client.call("DBSIZE"), taken)
+
+    def test_deletions_neither_outrun_a_full_sync_nor_wait_for_its_replica(self):
+        self.begin(repl_diskless_sync_delay=0)
+        taken = self.fill_with_noise()
+        with self.server.client() as replica:
+            replica.send("SYNC")
+            wait_until(lambda: "state=wait_bgsave" in self.client.info("replication").get(
+                "slave0", "") and self.client.info("stats")["sync_full"] == "1")
+            self.delete_most(taken)
+            self.assertEqual(self.client.info("replication")["connected_slaves"], "1")
+        self.expect_within_limit()
+
+    def test_a_write_that_would_not_fit_is_refused_beforehand(self):
+        self.begin()
+        self.client.call("SETRANGE", "long", 45 << 20, "x")
+        for request in (["SETRANGE", "new", LIMIT, "x"], ["SETRANGE", "long", LIMIT, "x"],
+                        ["SETBIT", "new", 8 * LIMIT, 1], ["COPY", "long", "new"],
+                        ["BITFIELD", "new", "SET", "u8", 8 * LIMIT, 1],
+                        ["BITOP", "NOT", "new", "long"]):
+            self.assertEqual(str(self.client.ask(*request)), FULL, request)
+        self.assertEqual(self.client.call("KEYS", "*"), [b"long"])
+        self.assertEqual(self.client.call("APPEND", "long", "x"), (45 << 20) + 2)
+        self.expect_within_limit()
+
+    def test_a_collection_is_not_copied_beyond_the_limit(self):
+        self.begin()
+        self.client.pipeline([["RPUSH", "list", VALUE]] * 5000)
+        self.assertEqual(str(self.client.ask("COPY", "list", "new")), FULL)
+
+    def test_a_value_may_take_the_room_of_the_one_that_it_replaces(self):
+        self.begin()
+        self.client.call("SETRANGE", "a", 30 << 20, "x")
+        self.client.call("COPY", "a", "b")
+        self.assertEqual(self.client.call("COPY", "a", "b", "REPLACE"), 1)
+        self.expect_within_limit()
+
+    def test_a_string_that_a_reply_holds_is_not_copied_beyond_the_limit(self):
+        self.begin()
+        self.client.call("SETRANGE", "long", 70 << 20, "x")
+        with self.server.client() as reader:
+            reader.send("GET", "long")
+            wait_until(lambda: "cmdstat_get" in self.client.info("commandstats"))
+            self.assertEqual(str(self.client.ask("APPEND", "long", "x")), FULL)
+        wait_until(lambda: self.client.ask("APPEND", "long", "x") == (70 << 20) + 2)
+        self.expect_within_limit()
+
+    def test_a_long_value_does_not_fit_into_holes(self):
+        self.begin()
+        self.delete_most(self.fill_with_noise())
+        self.client.ask("SETRANGE", "long", 55 << 20, "x")
+        self.expect_within_limit()
+
+    def test_a_replica_and_an_aof_apply_a_write_that_would_be_refused(self):
+        primary = self.start_server(repl_diskless_sync_delay=0)
+        self.begin(replicaof=("127.0.0.1", primary.port), appendonly="yes")
+        eirtest.wait_replicated(primary)
+        primary.call("SETRANGE", "long", DATA_LIMIT, "x")
+        wait_until(lambda: self.client.call("STRLEN", "long") == DATA_LIMIT + 1)
+        self.client.call("REPLICAOF", "NO", "ONE")
+        self.client.call("DEBUG", "LOADAOF")
+        self.assertEqual(self.client.call("STRLEN", "long"), DATA_LIMIT + 1)
+
+    def test_a_reply_that_would_not_fit_is_an_error(self):
+        self.begin()
+        self.client.call("SET", "a", VALUE)
+        self.client.call("HSET", "h", "a", VALUE)
+        for request in (["MGET"], ["HMGET", "h"]):
+            self.assertEqual(str(self.client.ask(*request, *["a"] * 20000)), LONG_REPLY)
+            wait_until(lambda: self.client.ask(*request, *["a"] * 500) == [VALUE] * 500)
+        wait_until(lambda: self.client.ask("SET", "a", VALUE) == "OK")
+        fill(self.client, lambda i: ["SET", "%01000d" % i, 1])
+        self.assertEqual(str(self.client.ask("KEYS", "*")), LONG_REPLY)
         self.expect_within_limit()
 
     def test_a_backfill_pauses(self):
