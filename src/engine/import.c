@@ -67,8 +67,10 @@ void engine_count_imported(struct engine *engine, int64_t bytes)
 
 void engine_end_imports(struct engine *engine)
 {
-    if (engine->room.imported == 0 || memory_waiting(MEMORY_GARBAGE) > 0) return;
-    engine->room.imported = 0;
+    struct room *room = &engine->room;
+    if ((room->imported == 0 && !room->has_imported) || memory_waiting(MEMORY_GARBAGE) > 0) return;
+    room->imported = 0;
+    room->has_imported = false;
 }
 
 enum import_result engine_import(struct engine *engine, struct session *session,
@@ -83,6 +85,7 @@ enum import_result engine_import(struct engine *engine, struct session *session,
         return IMPORT_FOREIGN;
     bool is_limited = engine->settings.memory_max > 0 && !engine->permit.is_standby;
     if (entry->flags & CMD_DENY_OOM && is_limited && !has_room(engine)) return IMPORT_NO_ROOM;
+    if (slot >= 0) engine->room.has_imported = true;
 
     struct call call;
     call_init(&call, engine, session, entry, request->argv, request->argc);

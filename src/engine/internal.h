@@ -64,8 +64,10 @@ struct room {
     bool is_lacking;     /* above the limit, and nothing may go: OOM */
     bool is_evicting;    /* still above the limit: the next turn goes on */
     bool is_distant;     /* a container's limit is too far away for this turn to reach it */
+    bool has_imported;   /* the running slot imports have written keys */
     size_t used_max;     /* see engine_set_container_room; 0: no bound */
     bool is_exhausted;   /* the container has no room left */
+    size_t settled_limit; /* memory was within this limit, and no write has come since; or 0 */
     size_t imported;     /* bytes of slot imports that may yet fail: no key goes for them */
     size_t reserved;     /* see engine_reserve_room */
     uint64_t over_since; /* ticks; 0: not above it */
@@ -248,6 +250,7 @@ void own_keys_expire(struct engine *engine, const struct access *access, size_t 
 /* room.c: makes room when there is a limit and it is exceeded, and tells the permit whether there
  * is none. Only called while settings.memory_max is not 0. */
 void room_check(struct engine *engine);
+void room_turn(struct engine *engine); /* the same at the start of a turn, when no command asks */
 static inline bool room_is_checked(const struct engine *engine)
 {
     return engine->settings.memory_max > 0 &&

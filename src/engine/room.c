@@ -16,6 +16,8 @@
 #include "keyspace/evict.h"
 
 #define KEYS_BETWEEN_CLOCKS 16 /* evicted before the time is read again */
+/* Links, tables by slot and compressors, which a cluster takes to plan and make a move. */
+#define BOOKKEEPING_MAX (2 * MIB)
 
 /* CONFIG SET maxmemory may have come since the node last said so. */
 static bool is_exhausted(const struct engine *engine)
@@ -95,6 +97,7 @@ void room_check(struct engine *engine)
 {
     if (coroutine_is_unfinished(&engine->runner.coroutine)) return;
     engine->room.is_lacking = false;
+    engine->room.settled_limit = 0;
     /* Nobody has asked for this limit, so far below it a write must not pay for a check. */
     engine->room.is_distant = engine->settings.is_container_limit && !engine->room.is_exhausted &&
                               memory_lasting() < engine->settings.memory_max / 2;
@@ -107,6 +110,21 @@ void room_check(struct engine *engine)
     engine->room.is_lacking = engine->permit.is_loading; /* what is not here yet cannot be chosen */
     if (engine->permit.is_loading || !may_evict(engine)) return;
     make_room(engine);
+}
+
+/* A cache is always full, so every byte that the cluster takes for itself would evict keys, even
+ * while it is growing. So a little of that is left for the next write to make room for. */
+void room_turn(struct engine *engine)
+{
+    struct room *room = &engine->room;
+    const struct permit *permit = &engine->permit;
+    bool may_settle = engine->settings.may_evict && permit->is_cluster && !permit->is_replica &&
+                      !permit->is_loading && room->reserved == 0 && !room->has_imported;
+    size_t limit = engine->settings.memory_max;
+    bool is_settled = may_settle && room->settled_limit == limit;
+    if (is_settled && memory_over(engine) <= BOOKKEEPING_MAX) return;
+    room_check(engine);
+    room->settled_limit = may_settle && memory_over(engine) == 0 ? limit : 0;
 }
 
 void engine_reserve_room(struct engine *engine, size_t bytes)

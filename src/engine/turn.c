@@ -490,7 +490,7 @@ void engine_turn(struct engine *engine, struct engine_clock clock,
     if (yield_due_ms(&engine->waiting) <= clock.now_ms) yield_turn(engine);
     if (engine->waiting.is_ready) blocking_serve(engine);
     if (engine->settings.memory_max > 0)
-        room_check(engine);
+        room_turn(engine);
     else if (engine->room.is_evicting || engine->room.is_lacking)
         room_forget(engine);
     collect_feeds(engine, inputs, count);

@@ -89,9 +89,16 @@ static void bit_flip(uint64_t *bits, size_t index)
 
 /* ---- Opening and dropping ---- */
 
+/* A view's table by slot counts as snapshot memory, so that it causes no eviction. */
+static int64_t slot_table_size(const struct keyspace *keyspace)
+{
+    return keyspace->is_clustered ? SLOT_COUNT * sizeof(struct table_progress *) : 0;
+}
+
 static struct snapshot_view *view_create(const struct keyspace *keyspace, uint32_t db)
 {
     size_t slot_count = keyspace->is_clustered ? SLOT_COUNT : 1;
+    memory_waits(MEMORY_SNAPSHOTS, slot_table_size(keyspace));
     struct snapshot_view *view = memory_alloc(sizeof(*view));
     *view = (struct snapshot_view){ .db = db,
                                     .database = keyspace_database(keyspace, db),
@@ -177,6 +184,7 @@ static void snapshot_iterator_end(struct snapshot_iterator *iterator)
         while (view->tables_left > 0) table_done(view, view_next_slot(view));
         memory_free(view->unread);
         memory_free(view->tables);
+        memory_waits(MEMORY_SNAPSHOTS, -slot_table_size(iterator->keyspace));
         memory_free(view);
     }
     memory_free(iterator->views_now);

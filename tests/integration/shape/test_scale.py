@@ -135,6 +135,20 @@ class Memory(PlannerCase):
         self.assertEqual(spare.call("DBSIZE"), 0)
         data.check()
 
+    def test_a_full_cache_grows_without_eviction(self):
+        cluster = self.form(3, 1)
+        source = cluster.nodes[0]
+        self.limit(source, 8_000_000)
+        with source.client() as client:
+            # Two thirds of these are for other nodes, and are redirected.
+            client.pipeline([("SET", number, "v" * 1000) for number in range(36000)])
+            evicted = client.info("stats")["evicted_keys"]
+            self.assertNotEqual(evicted, "0")
+            self.join(cluster, 1)
+            order(source, "SCALE", "SHARDS", 4)
+            self.expect_shape(cluster, 4, 0)
+            self.assertEqual(client.info("stats")["evicted_keys"], evicted)
+
     def test_slots_that_outgrow_the_limit_on_their_way_cause_no_eviction(self):
         cluster = self.form(3, 1)
         data = Data(cluster).write(100)
