@@ -9,7 +9,7 @@ struct node;
 
 /* An estimate of the memory in use that no eviction can free. It costs no walk over keys. */
 uint64_t usage_unevictable_bytes(const struct node *node);
-/* Whether that has reached 90 % of load_limit_bytes. */
+/* Whether that has reached 90 % of the memory limit, or without one, of the machine's memory. */
 bool usage_is_nearly_full(const struct node *node);
 
 /* Adds the rows and the total of the CPU time that requests have lately taken. */

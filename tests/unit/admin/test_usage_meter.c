@@ -119,6 +119,8 @@ TEST(without_eviction_all_memory_counts)
     expect("CONFIG SET maxmemory 0 maxmemory-policy allkeys-lru\r\n", "+OK");
     expect_health("serving");
     shell.node->options.memory_total = load_used_bytes(shell.node) * 3 / 2;
+    expect_health("serving");
+    shell.node->options.memory_total = load_used_bytes(shell.node) * 21 / 20;
     expect_health("nearly-full");
 }
 
