@@ -210,12 +210,17 @@ static void print_limit(struct node *node, struct info_sink *sink)
     struct buffer policy = { 0 };
     config_print(node->config, BYTES("maxmemory-policy"), &policy);
     buffer_append_byte(&policy, 0);
+    struct buffer databases = { 0 };
+    database_set_print(&node->config->noeviction_databases, &databases);
+    buffer_append_byte(&databases, 0);
     uint64_t limit = (uint64_t)node->config->maxmemory_bytes;
     char text[NUMBER_TEXT_MAX];
     const struct info_row rows[] = {
         { "maxmemory", INT(limit), GAUGE("memory_max_bytes", "Value of maxmemory; 0: no limit") },
         { "maxmemory_human", TEXT(human(limit, text)) },
         { "maxmemory_policy", TEXT(policy.data) },
+        { "eir_noeviction_databases", TEXT(databases.data),
+          ABOUT("Value of noeviction-databases") },
         { "eir_memory_limit", INT(node_memory_limit(node)),
           GAUGE("eir_memory_limit_bytes",
                 "Limit in force: maxmemory, or else what data may take of a container; 0: none") },
@@ -225,6 +230,7 @@ static void print_limit(struct node *node, struct info_sink *sink)
     };
     info_add(sink, rows, COUNT_OF(rows));
     buffer_fini(&policy);
+    buffer_fini(&databases);
 }
 
 #define RATIO_HELP "Ratio of resident memory to memory in use"

@@ -266,6 +266,12 @@ struct restore_parts *restore_parts_create(struct node *node, bool is_dry_run)
     return parts;
 }
 
+size_t restore_parts_database_bytes(const struct restore_parts *parts)
+{
+    ensure(parts->is_dry_run);
+    return keyspace_table_memory(parts->scratch);
+}
+
 void restore_parts_destroy(struct restore_parts *parts)
 {
     if (parts == NULL) return;

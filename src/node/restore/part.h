@@ -27,6 +27,9 @@ const struct footprint *restore_parts_footprint(const struct restore_parts *part
 /* The same for the keys of one slot. Only for a dry run. */
 const struct footprint *restore_parts_slot_footprint(const struct restore_parts *parts,
                                                      unsigned slot);
+/* Returns the memory that the backup's databases take even without keys, which the footprint leaves
+ * out. Only for a dry run. */
+size_t restore_parts_database_bytes(const struct restore_parts *parts);
 
 /* Begins to load a part (one RDB file) of a backup. Only keys of `slots` and `open` are loaded, and
  * no functions or auxiliary fields. Slots in `open` were moving, and have keys in two parts. If

@@ -310,12 +310,13 @@ static bool run_fits(struct call *call, struct node_restore *restore)
     const struct footprint *footprint = restore_parts_footprint(dry_run->parts);
     struct footprint_room room = room_of(call, true, dry_run->used_bytes);
     dry_run->has_fit = footprint_fits(footprint, &room);
-    reply_array(call, 5);
+    reply_array(call, 6);
     reply_integer(call, dry_run->has_fit);
     reply_integer(call, (int64_t)(room.base_bytes + footprint->bytes));
     reply_integer(call, (int64_t)footprint_least_bytes(footprint, &room));
     reply_slot_sizes(call, dry_run->parts, EVICTS_NO_KEY);
     reply_slot_sizes(call, dry_run->parts, room.eviction);
+    reply_integer(call, (int64_t)restore_parts_database_bytes(dry_run->parts));
     restore_parts_destroy(dry_run->parts);
     dry_run->parts = NULL;
     return true;

@@ -135,11 +135,14 @@ static int take_weights(struct cluster_options *options, size_t argc, char **arg
 int cluster_options_take(struct cluster_options *options, struct given_options *given, size_t argc,
                          char **argv)
 {
+    bool has_database = options->database >= 0, has_pattern = options->pattern != NULL;
     struct option_match match =
         option_table_read(&cluster_option_table, options, given, argc, argv);
     if (match.fault == OPTION_UNKNOWN || match.fault == OPTION_MISSING_VALUE) return 0;
     if (match.fault != OPTION_OK) return -1;
     const struct tool_option *row = match.row;
+    options->repeats_selection |= (has_database && row->offset == FIELD(database)) ||
+                                  (has_pattern && row->offset == FIELD(pattern));
     if (row->kind == OPTION_PERCENT)
         return take_percent(match.value, (char *)options + row->offset);
     return row->kind == OPTION_WEIGHTS ? take_weights(options, argc, argv) : match.word_count;
@@ -157,6 +160,9 @@ const char *cluster_options_find_conflict(const struct cluster_options *options)
                "exclusive.";
     if (options->primary_id != NULL && !options->is_replica)
         return "Option --cluster-primary-id requires --cluster-replica.";
+    if (options->repeats_selection)
+        return "Options --cluster-database and --cluster-pattern may each be given once. Run one "
+               "restore for each database or pattern.";
     if (options->adds_missing && options->replaces)
         return "Options --cluster-missing and --cluster-replace are mutually exclusive.";
     if (cluster_options_select_keys(options) && (options->flush != NULL || options->aborts))

@@ -47,6 +47,7 @@ struct cluster_options {
     bool only_primaries;
     bool only_replicas;
     bool with_users;
+    bool repeats_selection; /* --cluster-database or --cluster-pattern was given twice */
     bool is_unrecorded; /* omit CLUSTER BACKUP-DONE; the user sends it after storing the backup */
 };
 

@@ -36,18 +36,23 @@ static struct remote_node *primary_for(struct view *view, uint32_t db, struct by
     return view->servers[0];
 }
 
+enum index_answer { ANSWER_REFUSED, ANSWER_DONE, ANSWER_EXISTS };
+
 /* An index that exists is no error, since INDEXCHECK has found no difference. */
-static bool ask(struct remote_node *primary, const struct index_record *record, const char *verb,
-                size_t argc, const struct bytes *argv)
+static enum index_answer ask(struct remote_node *primary, const struct index_record *record,
+                             const char *verb, size_t argc, const struct bytes *argv)
 {
     struct resp_value *reply = server_try(primary, argc, argv);
-    bool is_good = reply != NULL && (reply->type != RESP_ERROR ||
-                                     bytes_equal(reply->text, BYTES("Index already exists")));
-    if (!is_good)
+    enum index_answer answer = ANSWER_REFUSED;
+    if (reply != NULL && reply->type != RESP_ERROR)
+        answer = ANSWER_DONE;
+    else if (reply != NULL && bytes_equal(reply->text, BYTES("Index already exists")))
+        answer = ANSWER_EXISTS;
+    else
         warn(primary->console, verb, record->argv[0],
              reply != NULL ? reply->text.data : "No reply");
     resp_value_destroy(reply);
-    return is_good;
+    return answer;
 }
 
 bool import_index(struct remote_node *primary, const struct index_record *record, struct bytes text,
@@ -61,16 +66,20 @@ bool import_index(struct remote_node *primary, const struct index_record *record
     struct bytes *argv = memory_alloc((record->argc + 1) * sizeof(*argv));
     argv[0] = BYTES("FT.CREATE");
     memcpy(argv + 1, record->argv, record->argc * sizeof(*argv));
-    bool is_good = ask(primary, record, verb, COUNT_OF(check), check) &&
-                   ask(primary, record, verb, record->argc + 1, argv);
+    enum index_answer answer = ask(primary, record, verb, COUNT_OF(check), check);
+    if (answer != ANSWER_REFUSED) answer = ask(primary, record, verb, record->argc + 1, argv);
+    bool is_good = answer != ANSWER_REFUSED;
     memory_free(argv);
     for (size_t i = 0; is_good && i < record->alias_count; i++) {
         struct bytes alias[] = { BYTES("FT.ALIASUPDATE"), record->aliases[i], record->argv[0] };
-        is_good = ask(primary, record, verb, COUNT_OF(alias), alias);
+        is_good = ask(primary, record, verb, COUNT_OF(alias), alias) != ANSWER_REFUSED;
     }
     struct buffer name = { 0 };
     index_record_describe(record, &name);
-    if (is_good)
+    if (is_good && answer == ANSWER_EXISTS)
+        console_print(primary->console, CONSOLE_PLAIN, "The search index %.*s exists already\n",
+                      (int)name.size, name.data);
+    else if (is_good)
         console_print(primary->console, CONSOLE_PLAIN, "%c%s the search index %.*s\n",
                       verb[0] - 'a' + 'A', verb + 1, (int)name.size, name.data);
     buffer_fini(&name);

@@ -260,13 +260,13 @@ bool request_batch_send(struct request_batch *batch)
 }
 
 bool request_batch_add(struct request_batch *batch, uint32_t db, size_t argc,
-                       const struct bytes *argv, uint64_t memory_bytes)
+                       const struct bytes *argv, struct key_sizes sizes)
 {
     if (db != batch->db && !request_batch_send(batch)) return false;
     batch->db = db;
     struct key_request *request = &batch->requests[batch->count++];
     *request = (struct key_request){ .slot = targets_slot_of(batch->targets, db, argv[1]),
-                                     .memory_bytes = memory_bytes };
+                                     .sizes = sizes };
     buffer_append(&request->name, argv[1]);
     resp_write_command(&request->command, argc, argv);
     batch->bytes += request->command.size;

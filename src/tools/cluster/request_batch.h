@@ -5,10 +5,15 @@
 
 #include "tools/cluster/targets.h"
 
+/* The memory that keys will take on their node. */
+struct key_sizes {
+    uint64_t all, unevictable;
+};
+
 struct key_request {
     struct buffer name, command; /* owned */
     unsigned slot;
-    uint64_t memory_bytes; /* the caller's */
+    struct key_sizes sizes; /* the caller's */
 };
 
 /* Takes a reply that is no redirect. Returns false for one that is to fail the batch. */
@@ -24,7 +29,7 @@ void request_batch_destroy(struct request_batch *batch);
 
 /* Adds a request whose key is argv[1]. It may send the requests so far. */
 bool request_batch_add(struct request_batch *batch, uint32_t db, size_t argc,
-                       const struct bytes *argv, uint64_t memory_bytes);
+                       const struct bytes *argv, struct key_sizes sizes);
 /* Sends the requests so far, and takes their replies. Redirects are followed, for at most
  * --cluster-timeout. A failover fails it, since that may have lost earlier writes. */
 bool request_batch_send(struct request_batch *batch);

@@ -17,6 +17,10 @@
 #include <inttypes.h>
 
 #define PAYLOAD_MAX (512 * MIB) /* the longest argument that a node takes */
+/* The sizes of keys leave out hash tables and buffers, for which this fraction of maxmemory is kept
+ * free. In a cluster, the first key of a database also makes a table for each slot. */
+#define SLACK_PER_LIMIT   32
+#define SLOT_TABLES_BYTES (512 * KIB)
 
 struct key_restore {
     struct restore_targets *targets; /* borrowed */
@@ -31,12 +35,13 @@ struct key_restore {
     uint64_t selected_count;
     bool has_database[SELECTION_DATABASES_MAX]; /* with selected keys */
     bool has_limits;                            /* some primary has a maxmemory */
-    uint64_t added_bytes[SLOT_COUNT];           /* of the selected keys that the cluster lacks */
+    struct key_sizes added[SLOT_COUNT];         /* of the selected keys that the cluster lacks */
 
     uint64_t restored_count;
     uint64_t kept_count;  /* live keys that have stayed in place of the backup's */
     uint64_t mixed_count; /* keys that clients have written into a selection that was empty */
     size_t index_count, skipped_index_count;
+    bool is_out_of_memory; /* a node has refused a key for that reason */
 };
 
 /* ---- reading the backup ---- */
@@ -78,6 +83,21 @@ static bool dump_key(struct key_restore *restore, const struct selected_key *key
 
 /* ---- before anything is written ---- */
 
+static struct key_sizes sizes_of(const struct key_restore *restore, const struct selected_key *key)
+{
+    const struct restore_targets *targets = restore->targets;
+    unsigned slot = targets_slot_of(targets, key->db, key->name);
+    bool is_evictable = false;
+    TARGETS_EACH(targets, target)
+    {
+        if (targets->is_cluster && !slot_set_has(&target->slots, slot)) continue;
+        is_evictable = (key->expiry_ms != 0 || !target->state.evicts_only_volatile) &&
+                       !database_set_contains(&target->state.noeviction_databases, key->db);
+        break;
+    }
+    return (struct key_sizes){ key->memory_bytes, is_evictable ? 0 : key->memory_bytes };
+}
+
 static bool survey_key(void *context, const struct selected_key *key)
 {
     struct key_restore *restore = context;
@@ -87,7 +107,7 @@ static bool survey_key(void *context, const struct selected_key *key)
     if (key->memory_bytes > PAYLOAD_MAX / 2 && !dump_key(restore, key)) return false;
     struct bytes argv[] = { BYTES("EXISTS"), key->name };
     return !restore->has_limits ||
-           request_batch_add(restore->batch, key->db, COUNT_OF(argv), argv, key->memory_bytes);
+           request_batch_add(restore->batch, key->db, COUNT_OF(argv), argv, sizes_of(restore, key));
 }
 
 static bool take_existence(void *context, const struct key_request *request,
@@ -95,7 +115,9 @@ static bool take_existence(void *context, const struct key_request *request,
 {
     struct key_restore *restore = context;
     if (reply->type != RESP_INTEGER) return false;
-    if (reply->integer == 0) restore->added_bytes[request->slot] += request->memory_bytes;
+    if (reply->integer != 0) return true;
+    restore->added[request->slot].all += request->sizes.all;
+    restore->added[request->slot].unevictable += request->sizes.unevictable;
     return true;
 }
 
@@ -198,21 +220,52 @@ static bool accepts_live_keys(struct key_restore *restore)
     return false;
 }
 
+/* Returns the memory that the node would still use after evicting all that it may. */
+static uint64_t least_memory(const struct target_state *state)
+{
+    double share = (double)state->memory_unevictable / (double)MAX(state->memory_counted, 1u);
+    return state->memory_overhead +
+           (uint64_t)(share * (double)(state->memory_counted - state->memory_overhead));
+}
+
+/* Whether eviction can make room for `added` more bytes that are not evictable themselves. If not,
+ * the node would evict all that it may, and then refuse the rest of the keys. */
+static bool fits_by_eviction(struct key_restore *restore, const struct remote_node *server,
+                             const struct target_state *state, uint64_t added)
+{
+    uint64_t needed = least_memory(state) + added + state->memory_max / SLACK_PER_LIMIT +
+                      (restore->targets->is_cluster ? SLOT_TABLES_BYTES : 0);
+    if (needed <= state->memory_max) return true;
+    char lacking[NUMBER_TEXT_MAX];
+    number_print_human(needed - state->memory_max, lacking);
+    console_print(restore->console, CONSOLE_BAD,
+                  "[ERR] Node %s lacks about %s of maxmemory for these keys, even if it evicts all "
+                  "that it may. Raise that, or add shards.\n",
+                  server->address, lacking);
+    return false;
+}
+
 /* At its maxmemory, a node would evict the keys of other applications, or refuse their writes. */
 static bool has_room(struct key_restore *restore, struct remote_node *server)
 {
     struct target_state state;
-    uint64_t added = 0;
-    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
-        if (!restore->targets->is_cluster || slot_set_has(&server->self.slots, slot))
-            added += restore->added_bytes[slot];
-    if (added == 0) return true;
+    struct key_sizes added = { 0 };
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        if (restore->targets->is_cluster && !slot_set_has(&server->self.slots, slot)) continue;
+        added.all += restore->added[slot].all;
+        added.unevictable += restore->added[slot].unevictable;
+    }
+    if (added.all == 0) return true;
     if (!target_read_state(server, &state)) return false;
     /* The writes also fill the replication backlog. */
-    added += MIN(added, state.backlog_max - MIN(state.backlog_max, state.backlog_held));
-    if (state.memory_max == 0 || state.memory_counted + added <= state.memory_max) return true;
+    uint64_t backlog =
+        MIN(added.all, state.backlog_max - MIN(state.backlog_max, state.backlog_held));
+    uint64_t needed = state.memory_counted + added.all + backlog;
+    if (state.memory_max == 0 || needed <= state.memory_max) return true;
+    if (state.can_evict && !fits_by_eviction(restore, server, &state, added.unevictable + backlog))
+        return false;
     char lacking[NUMBER_TEXT_MAX];
-    number_print_human(state.memory_counted + added - state.memory_max, lacking);
+    number_print_human(needed - state.memory_max, lacking);
     bool goes_on = state.can_evict && restore->options->says_yes;
     console_print(restore->console, goes_on ? CONSOLE_WARNING : CONSOLE_BAD,
                   "%s Node %s lacks about %s of maxmemory for these keys. %s\n",
@@ -272,13 +325,15 @@ static bool write_key(void *context, const struct selected_key *key)
                             BYTES("ABSTTL"),
                             BYTES("REPLACE") };
     size_t argc = COUNT_OF(argv) - !restore->options->replaces;
-    return request_batch_add(restore->batch, key->db, argc, argv, key->memory_bytes);
+    return request_batch_add(restore->batch, key->db, argc, argv, (struct key_sizes){ 0 });
 }
 
 static bool take_written(void *context, const struct key_request *request,
                          const struct resp_value *reply)
 {
     struct key_restore *restore = context;
+    restore->is_out_of_memory |=
+        reply->type == RESP_ERROR && bytes_starts_with(reply->text, BYTES("OOM "));
     if (reply->type != RESP_ERROR)
         restore->restored_count++;
     else if (bytes_starts_with(reply->text, BYTES("BUSYKEY ")))
@@ -314,8 +369,9 @@ static bool write_all(struct key_restore *restore)
         return true;
     json_integer(&restore->console->result, "keys", (int64_t)restore->restored_count);
     console_print(restore->console, CONSOLE_BAD,
-                  "[ERR] The restore has failed after %" PRIu64 " key%s. To finish it, %s.\n",
+                  "[ERR] The restore has failed after %" PRIu64 " key%s. To finish it, %s%s.\n",
                   restore->restored_count, plural(restore->restored_count),
+                  restore->is_out_of_memory ? "add memory or delete other keys, and then " : "",
                   may_mix(restore) ? "repeat it" : "repeat it with --cluster-missing");
     return false;
 }

@@ -34,29 +34,45 @@ static bool refuse(struct restore_targets *targets, const struct restore_target 
 
 /* ---- the dry run ---- */
 
+/* A primary's reply to LOADBACKUP FITS. */
+struct measure {
+    bool has_fit;
+    /* The bytes needed with all keys, and after evicting all that may be evicted. Both err low. */
+    uint64_t all, least;
+    uint64_t database_bytes; /* what the databases take besides */
+};
+
+/* Returns what the node will use beside `measure->all` and the backlog. What it has allocated since
+ * its start can be told from data only while it has no keys. */
+static uint64_t overhead_after(const struct target_state *state, const struct measure *measure)
+{
+    return measure->database_bytes +
+           (state->has_keys ? 0 : state->memory_counted - state->memory_overhead);
+}
+
 static uint64_t backlog_after(const struct target_state *state, uint64_t all)
 {
     return MIN(state->backlog_max, state->backlog_held + all - MIN(all, state->memory_at_start));
 }
 
-/* A restore fills the backlog, which counts against maxmemory. A node ignores the backlog when it
- * decides whether the backup fits, since the backlog may have been emptier when the backup was
- * taken. So this function only warns, unless eviction would leave no key. `all` and `least` come
- * from LOADBACKUP FITS: the bytes needed with all keys, and after evicting all that may be
- * evicted. */
+/* A restore fills the backlog, which counts against maxmemory. A node ignores the backlog and other
+ * overhead when it decides whether the backup fits, since they may have been smaller when the
+ * backup was taken. So this function only warns, unless eviction would leave no key. */
 static bool fits_beside_backlog(struct restore_targets *targets,
-                                const struct restore_target *target, uint64_t all, uint64_t least)
+                                const struct restore_target *target, const struct measure *measure)
 {
     const struct target_state *state = &target->state;
+    uint64_t all = measure->all, least = measure->least;
     uint64_t keys = all - MIN(all, state->memory_at_start), limit = state->memory_max;
     uint64_t backlog = backlog_after(state, all);
-    if (keys == 0 || all + backlog <= limit) return true;
+    uint64_t others = backlog + overhead_after(state, measure);
+    if (keys == 0 || all + others <= limit) return true;
     char size[NUMBER_TEXT_MAX], excess[NUMBER_TEXT_MAX], backlog_size[NUMBER_TEXT_MAX];
     number_print_human(keys, size);
     number_print_human(backlog, backlog_size);
-    bool stays_above = least + backlog >= limit;
-    bool keeps_none = stays_above && least <= state->memory_at_start;
-    number_print_human((stays_above ? least : all) + backlog - limit, excess);
+    bool stays_above = least + others >= limit;
+    bool keeps_none = least + backlog >= limit && least <= state->memory_at_start;
+    number_print_human((stays_above ? least : all) + others - limit, excess);
     const char *address = target->server->address;
     if (keeps_none) {
         bool says_yes = targets->run->options->says_yes;
@@ -69,19 +85,13 @@ static bool fits_beside_backlog(struct restore_targets *targets,
         return says_yes;
     }
     console_print(targets->console, CONSOLE_WARNING,
-                  stays_above ? "*** Node %s will be above maxmemory by about %s, and refuse "
+                  stays_above ? "*** Node %s will be above maxmemory by %s or more, and refuse "
                                 "writes: the keys take %s, and the replication backlog %s.\n"
                               : "*** Node %s will evict about %s of keys, and more for its "
                                 "buffers: the keys take %s, and the replication backlog %s.\n",
                   address, excess, size, backlog_size);
     return true;
 }
-
-/* A primary's reply to LOADBACKUP FITS. */
-struct measure {
-    bool has_fit;
-    uint64_t all, least;
-};
 
 struct measuring {
     struct measure *measures; /* owned; one for each target */
@@ -109,12 +119,13 @@ static bool ask_fits(struct restore_targets *targets, struct restore_target *tar
     struct measure *measure = &dry_run->measures[target - targets->items];
     *measure = (struct measure){ 0 };
     if (count >= 3)
-        *measure =
-            (struct measure){ reply->items[0].integer == 1, (uint64_t)reply->items[1].integer,
-                              (uint64_t)reply->items[2].integer };
+        *measure = (struct measure){ .has_fit = reply->items[0].integer == 1,
+                                     .all = (uint64_t)reply->items[1].integer,
+                                     .least = (uint64_t)reply->items[2].integer };
     /* Only for 0.6: its reply ends here. */
     dry_run->lacks_sizes |= count < 5 || !add_sizes(&reply->items[3], dry_run->sizes.all) ||
                             !add_sizes(&reply->items[4], dry_run->sizes.kept);
+    if (count >= 6) measure->database_bytes = (uint64_t)reply->items[5].integer;
     resp_value_destroy(reply);
     return true;
 }
@@ -153,7 +164,7 @@ static bool accepts_measures(struct restore_targets *targets, const struct measu
                 measure->least < measure->all
                     ? "evict more: too many keys have no expiry or are in noeviction-databases"
                     : "let maxmemory-policy evict keys");
-        if (!fits_beside_backlog(targets, target, measure->all, measure->least)) return false;
+        if (!fits_beside_backlog(targets, target, measure)) return false;
     }
     return true;
 }

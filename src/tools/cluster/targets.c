@@ -13,11 +13,15 @@
 #define AWAITED_MAX 16 /* requests in flight to one primary */
 #define POLL_US     10000
 
+static bool evicts_only_volatile(const struct resp_value *info)
+{
+    return bytes_starts_with(info_reply_find(info, "maxmemory_policy"), BYTES("volatile"));
+}
+
 static bool can_evict(const struct resp_value *info)
 {
-    struct bytes policy = info_reply_find(info, "maxmemory_policy");
-    if (!bytes_starts_with(policy, BYTES("volatile")))
-        return bytes_starts_with(policy, BYTES("allkeys"));
+    if (!evicts_only_volatile(info))
+        return bytes_starts_with(info_reply_find(info, "maxmemory_policy"), BYTES("allkeys"));
     for (const char *at = info->text.data; (at = strstr(at, ",expires=")) != NULL; at++)
         if (at[strlen(",expires=")] != '0') return true;
     return false;
@@ -31,6 +35,7 @@ bool target_read_state(struct remote_node *server, struct target_state *state)
     bool hides_cluster = info_reply_find(info, "eir_client_mode").size > 0;
     uint64_t used = info_reply_unsigned(info, "used_memory");
     uint64_t memory_max = info_reply_unsigned(info, "maxmemory");
+    uint64_t counted = used - MIN(used, info_reply_unsigned(info, "mem_not_counted_for_evict"));
     *state = (struct target_state){
         .can_restore = mark.size > 0,
         .is_cluster = info_reply_unsigned(info, "cluster_enabled") == 1 || hides_cluster,
@@ -40,7 +45,10 @@ bool target_read_state(struct remote_node *server, struct target_state *state)
         .mark = mark.size > 0 ? restore_mark_parse(mark) : (struct restore_mark){ 0 },
         .memory_max = MAX(memory_max, info_reply_unsigned(info, "eir_memory_limit")),
         .memory_at_start = info_reply_unsigned(info, "used_memory_startup"),
-        .memory_counted = used - MIN(used, info_reply_unsigned(info, "mem_not_counted_for_evict")),
+        .memory_counted = counted,
+        .memory_overhead = counted - MIN(counted, info_reply_unsigned(info, "used_memory_dataset")),
+        .memory_unevictable = MIN(counted, info_reply_unsigned(info, "eir_memory_unevictable")),
+        .evicts_only_volatile = evicts_only_volatile(info),
         .can_evict = memory_max > 0 && can_evict(info),
         .is_freeing = info_reply_unsigned(info, "lazyfree_pending_objects") > 0,
         .evicted_count = info_reply_unsigned(info, "evicted_keys"),
@@ -55,6 +63,9 @@ bool target_read_state(struct remote_node *server, struct target_state *state)
     }
     bytes_to_text(info_reply_find(info, "eir_restore_waits_for"), state->waits_for,
                   sizeof(state->waits_for));
+    if (!database_set_parse(info_reply_find(info, "eir_noeviction_databases"),
+                            &state->noeviction_databases))
+        state->noeviction_databases = (struct database_set){ 0 };
     resp_value_destroy(info);
     return true;
 }

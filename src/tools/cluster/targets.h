@@ -4,6 +4,7 @@
 #ifndef EIR_TOOLS_CLUSTER_TARGETS_H
 #define EIR_TOOLS_CLUSTER_TARGETS_H
 
+#include "base/database_set.h"
 #include "base/restore_mark.h"
 #include "tools/cluster/run.h"
 
@@ -18,6 +19,11 @@ struct target_state {
     uint64_t memory_max, memory_at_start, memory_counted;
     /* The backlog's current and maximum size; both 0 if it does not count against maxmemory. */
     uint64_t backlog_held, backlog_max;
+    /* The part of `memory_counted` that is not data, and an estimate of the part that no eviction
+     * frees. That estimate shares the overhead among all keys. */
+    uint64_t memory_overhead, memory_unevictable;
+    struct database_set noeviction_databases;
+    bool evicts_only_volatile;
     bool can_evict;  /* maxmemory-policy lets the node evict some key that it may have */
     bool is_freeing; /* deleted keys are being freed in the background */
 };

@@ -83,6 +83,9 @@ class Clusters(KeysCase):
             self.assertEqual((report["keys"], report["kept_keys"], report["indexes"]), (9, 11, 1))
             wait_until(lambda c=client: c.ask("FT.SEARCH", "live", "@colour:{red}", "LIMIT", 0, 0)
                        == [20])
+            text = eir("restore", entry.address, self.folder, *words, "--cluster-missing")
+            self.assertRegex(text, 'The search index "shop".* exists already')
+            self.assertNotIn("Restored the search index", text)
 
     def stop_after_checks(self, cluster):
         """Starts a restore of flushed keys, and stops the tool at its first RESTORE. Before that,
@@ -211,6 +214,8 @@ class Server(KeysCase):
         for words, text in ((["--cluster-database", 7], "no such keys"),
                             (["--cluster-pattern", "cart"], "no such keys"),
                             (["--cluster-database", -1], "--cluster-database"),
+                            (["--cluster-database", 0, "--cluster-database", 1], "given once"),
+                            (["--cluster-pattern", "a*", "--cluster-pattern", "*"], "given once"),
                             (["--cluster-replace"], "needs --cluster-database"),
                             (["--cluster-missing", "--cluster-replace"], "mutually exclusive"),
                             (["--cluster-database", 1, "--cluster-flush", address], "all keys")):
@@ -236,6 +241,21 @@ class Server(KeysCase):
         self.assertEqual(restore(node, path, *words, "--cluster-yes")["keys"], 403)
         self.assertEqual(call_in(node, 1, "DBSIZE"), 403)
         self.assertEqual(restore(node, path, *words, "--cluster-missing")["kept_keys"], 403)
+
+    def test_no_key_is_evicted_for_keys_that_would_not_fit_even_then(self):
+        call_in(self.node, 1, "DEBUG", "POPULATE", 700, "job", 10000)
+        path = snapshot_of(self.node, self.folder)
+        node = self.start_server(maxmemory="8mb")
+        node.client().pipeline([("SET", index, "x" * 10000, "EX", 1000) for index in range(200)])
+        words = "--cluster-database", 1, "--cluster-yes"
+        for policy, protected in ("allkeys-lru", 1), ("volatile-lru", ""):
+            node.call("CONFIG", "SET", "maxmemory-policy", policy,
+                      "noeviction-databases", protected)
+            for count in 2, 3:
+                self.assertIn("even if it evicts", restore(node, path, *words[:count])["error"])
+            self.assertEqual((node.call("DBSIZE"), call_in(node, 1, "DBSIZE")), (200, 0))
+        node.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+        self.assertEqual(restore(node, path, *words)["keys"], 703)
 
 
 if __name__ == "__main__":

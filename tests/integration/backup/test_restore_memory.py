@@ -3,6 +3,7 @@ backup fits into the cluster that it was taken from."""
 import json
 import os
 import random
+import re
 import subprocess
 import tempfile
 
@@ -208,6 +209,20 @@ class Full(MemoryCase):
                                       ("noeviction", 12, None)):
             node.call("CONFIG", "SET", "maxmemory", base + room * MB, "maxmemory-policy", policy)
             self.assertIn(warning or "take\n>>>", eir(*words).partition(" Closing")[0])
+
+    def test_the_warning_counts_the_tables_that_each_database_has_in_a_cluster(self):
+        source = self.start_server()
+        with source.client() as client:
+            for database in range(4):
+                client.call("SELECT", database)
+                client.call("DEBUG", "POPULATE", 10, "key", 100000)
+        path = snapshot_of(source, self.folder)
+        node = self.start_cluster(shards=1, replicas=0, cluster_databases=4).nodes[0]
+        limit = int(node.client().info("memory")["used_memory"]) + 5 * MB
+        node.call("CONFIG", "SET", "maxmemory", limit)
+        told = re.search(r"above maxmemory by ([\d.]+)M", eir("restore", node.address, path))
+        excess = int(node.client().info("memory")["used_memory"]) - limit
+        self.assertAlmostEqual(float(told[1]), excess / MB, delta=0.5)
 
     def test_a_refused_restore_evicts_no_key_of_a_full_cache(self):
         source = self.start_server(rdbcompression="no")
