@@ -57,10 +57,9 @@ void coroutine_yield_if_due(struct engine *engine)
     if (engine->ticks() - runner->slice_ticks >= SLICE_NS) fiber_yield(runner->fiber);
 }
 
-/* Reuses the time that the script's previous command has just read from the clock. */
 const char *coroutine_before_command(struct engine *engine)
 {
-    return poll_at(engine, engine->ticks_last) ? NULL : engine->runner.coroutine.script->ending;
+    return coroutine_poll(engine) ? NULL : engine->runner.coroutine.script->ending;
 }
 
 void coroutine_script_begin(struct engine *engine, struct running_script *script)

@@ -165,6 +165,10 @@ void engine_run_call(struct engine *engine, struct call *call)
     uint64_t start = engine->ticks_last;
     size_t output_before = call->writer->output->size;
 
+    /* A script's time before this call is set aside, to be counted when the script ends. */
+    uint64_t outer_ticks = start - engine->batch.samples.run_ticks;
+    engine->batch.samples.run_ticks = start;
+
     propagation_group_begin(engine);
     call->command->run(call);
 
@@ -181,6 +185,7 @@ void engine_run_call(struct engine *engine, struct call *call)
     struct session *caller = engine->running != NULL ? engine->running : call->session;
     if (engine->running != NULL && caller->kind == SESSION_CLIENT)
         engine_count_run(engine, call->session, call->entry, call->argv, call->argc);
+    engine->batch.samples.run_ticks -= outer_ticks;
     if (call->entry->flags & CMD_WRITE) uncommitted_note_write(engine, call, caller);
     if (engine->observers != 0 || caller->flags & SESSION_TRACKING) tell_observers(engine, call);
     call_finish_changes(engine, call, dirty);

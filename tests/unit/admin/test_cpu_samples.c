@@ -1,5 +1,6 @@
 /* The CPU time of slots, on a node whose clock advances by a fixed step each time it is read. */
 #include "engine/builtin/slot_samples.h"
+#include "engine/table.h"
 #include "lib/c/shell.h"
 #include "lib/unit.h"
 #include "node/core/state.h"
@@ -107,13 +108,38 @@ TEST(a_large_reply_weighs_more)
     ck_assert_double_eq_tol(share_of_b(), 0.48, 0.05);
 }
 
-/* Each of the script's calls takes one step of the clock. That makes 5 x 500 x 20 us a second. */
+/* Each of the script's calls takes two steps of the clock. That makes 5 x 500 x 20 us a second. */
 TEST(a_rare_script_weighs_as_much_as_it_runs)
 {
-    tick_ns = 20000;
+    tick_ns = 10000;
     run("GET {a}\r\n", "EVAL \"for i=1,500 do redis.call('GET',KEYS[1]) end\" 1 {b}\r\n", 1000, 0);
     ck_assert_double_eq_tol(us_per_s[SLOT_OF_B], 50000, 5000);
     ck_assert_uint_lt(us_per_s[SLOT_OF_A], 40000);
+}
+
+struct command_times {
+    double eval, incr;
+};
+
+static void add_measured(void *context, const struct cpu_sample *sample)
+{
+    struct command_times *times = context;
+    if (strcmp(sample->entry->name, "eval") == 0) times->eval += sample->us_per_s;
+    if (strcmp(sample->entry->name, "incr") == 0) times->incr += sample->us_per_s;
+}
+
+#define SPIN_AND_CALL "EVAL \"for i=1,30000 do end redis.call('INCR',KEYS[1])\" 1 {b}\r\n"
+
+/* The loop reads the clock many times, and INCR once. */
+TEST_LOOP(the_time_before_a_call_counts_for_the_script, 0, 2)
+{
+    struct command_times times = { 0 };
+    tick_ns = 10000;
+    for (int i = 0; i < 500; i++, shell.now_ms += 10)
+        send(_i == 0 ? SPIN_AND_CALL : "MULTI\r\n" SPIN_AND_CALL "EXEC\r\n");
+    engine_visit_samples(shell.node->engine, shell.now_ms, add_measured, &times);
+    ck_assert_double_gt(times.incr, 0);
+    ck_assert_double_gt(times.eval, 3 * times.incr);
 }
 
 TEST(a_transaction_counts_for_the_slot_of_its_keys)
