@@ -62,7 +62,7 @@ static const struct {
     [PROBLEM_NOT_REPLACED] = { "not-replaced", WEIGHT_SYMPTOM,
         "Primary %n is down, and is not replaced: %t", start_node, ends_by_itself },
     [PROBLEM_REFUSES_WRITES] = { "refuses-writes", WEIGHT_WARNING, "Node %n refuses writes: %t",
-        "Remove the cause on that node" },
+        NULL /* see refusal_remedy */ },
     [PROBLEM_CANNOT_SAVE] = { "cannot-save", WEIGHT_WARNING, "Node %n cannot write its files",
         "Check that node's disk and directory; its log has the error. If a snapshot has failed, "
         "run BGSAVE afterwards" },
@@ -561,8 +561,27 @@ void problem_print_reason(const struct health_problem *problem, struct buffer *i
     if (into->size > 0 && into->data[into->size - 1] == '.') into->size--;
 }
 
+const char *refusal_remedy(const char *error)
+{
+    /* The first row applies whose `text` occurs in the error. */
+    static const struct {
+        const char *text, *remedy;
+    } refusals[] = {
+        { "OOM", HEALTH_MAKE_ROOM },
+        { "MISCONF", HEALTH_CHECK_DISK },
+        { "NOREPLICAS", "Start that node's replicas, or ask for fewer" },
+        { "maxclients", "Raise maxclients, or close connections" },
+        { "CLIENT PAUSE", "Wait for the pause to end, or send CLIENT UNPAUSE to that node" },
+        { "BUSY", "Wait for the script, or send SCRIPT KILL or FUNCTION KILL to that node" },
+    };
+    for (size_t i = 0; i < COUNT_OF(refusals); i++)
+        if (strstr(error, refusals[i].text) != NULL) return refusals[i].remedy;
+    return "If that lasts, read that node's log";
+}
+
 const char *problem_remedy(const struct health_problem *problem)
 {
+    if (problem->kind == PROBLEM_REFUSES_WRITES) return refusal_remedy(problem->text);
     const char *bounded = rows[problem->kind].bounded_remedy;
     return problem->until_ms != TIME_NEVER && bounded != NULL ? bounded
                                                               : rows[problem->kind].remedy;

@@ -11,6 +11,8 @@
 #define HEALTH_ANY_ADDRESS "HOST:PORT"
 #define HEALTH_SEE_USAGE                                                                           \
     "To see who uses the memory, run eir-cli --cluster usage " HEALTH_ANY_ADDRESS
+#define HEALTH_MAKE_ROOM  "Raise maxmemory, or delete keys. " HEALTH_SEE_USAGE
+#define HEALTH_CHECK_DISK "Check the disk and the directory; the log has the error"
 
 enum health_contact {
     CONTACT_HEARD,
@@ -137,6 +139,8 @@ void health_print_slots(const struct slot_set *slots, unsigned range_count_max,
  * so all nodes give the same text. */
 void problem_print_reason(const struct health_problem *problem, struct buffer *into);
 const char *problem_remedy(const struct health_problem *problem);
+/* The remedy for a node that refuses requests with this error. */
+const char *refusal_remedy(const char *error);
 void health_print_summary(const struct health *health, struct buffer *into);
 
 #endif

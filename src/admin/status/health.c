@@ -241,31 +241,14 @@ static bool say_unreported(const struct status *status, struct buffer *summary)
 /* ---- the table ---- */
 
 static const char start_node[] = "Start what has stopped, or repair the network";
-static const char check_disk[] = "Check the disk and the directory; the log has the error";
 static const char check_site[] = "Check the other site, the network to it, and standby-auth";
 static const char ask_standby[] = "Run eir-cli --cluster standby status for the reason";
-static const char make_room[] = "Raise maxmemory, or delete keys. " HEALTH_SEE_USAGE;
-
-/* The status page's advice for a node that refuses requests. A row applies if its `text` occurs in
- * the node's reason for refusing. */
-static const struct {
-    const char *text, *remedy;
-} refusals[] = {
-    { "OOM", make_room },
-    { "MISCONF", check_disk },
-    { "NOREPLICAS", "Start that node's replicas, or ask for fewer" },
-    { "maxclients", "Raise maxclients, or close connections" },
-    { "CLIENT PAUSE", "Wait for the pause to end, or send CLIENT UNPAUSE to that node" },
-    { "BUSY", "Wait for the script, or send SCRIPT KILL or FUNCTION KILL to that node" },
-    { "", "If that lasts, read that node's log" },
-};
 
 static struct judgement judge_refusal(const struct status_node *node)
 {
     ensure(node != NULL);
-    size_t row = 0;
-    while (strstr(node->stats.problem, refusals[row].text) == NULL) row++;
-    return (struct judgement){ LEVEL_CRITICAL, refusals[row].remedy, node->refusing_wall_ms };
+    return (struct judgement){ LEVEL_CRITICAL, refusal_remedy(node->stats.problem),
+                               node->refusing_wall_ms };
 }
 
 static const struct finding {
@@ -298,9 +281,9 @@ static const struct finding {
       .say = say_split_indexes },
     { LEVEL_WARNING, NULL, .say = say_risk },
     { LEVEL_WARNING, start_node, NULL, is_missing, "does not answer", "do not answer" },
-    { LEVEL_WARNING, check_disk, NULL, cannot_save,
+    { LEVEL_WARNING, HEALTH_CHECK_DISK, NULL, cannot_save,
       "cannot write its files", "cannot write their files" },
-    { LEVEL_WARNING, make_room, NULL, status_is_full, "is nearly out of memory",
+    { LEVEL_WARNING, HEALTH_MAKE_ROOM, NULL, status_is_full, "is nearly out of memory",
       "are nearly out of memory" },
     { LEVEL_WARNING, "Check the primary, the network and primaryauth", NULL, has_no_stream,
       "is not connected to its primary", "are not connected to their primaries" },

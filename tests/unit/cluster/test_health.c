@@ -280,6 +280,16 @@ TEST_LOOP(only_a_wait_without_a_bound_asks_for_the_operator, 0, 2)
     health_fini(&health);
 }
 
+TEST(the_remedy_for_refused_writes_follows_their_error)
+{
+    struct health_problem problem = { .kind = PROBLEM_REFUSES_WRITES, .text = "OOM command not" };
+    ck_assert_ptr_nonnull(strstr(problem_remedy(&problem), "--cluster usage"));
+    problem.text = "NOREPLICAS Too few copies are in sync.";
+    ck_assert_ptr_nonnull(strstr(problem_remedy(&problem), "replicas"));
+    problem.text = "";
+    ck_assert_ptr_nonnull(strstr(problem_remedy(&problem), "log"));
+}
+
 TEST(an_awaited_primary_is_named_once)
 {
     struct health_problem problem = { .kind = PROBLEM_AWAITS_NODE };
