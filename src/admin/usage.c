@@ -26,7 +26,7 @@ static void usage_call_destroy(void *state)
 static bool may_name(const struct call *call, const struct usage_row *row)
 {
     if (row->kind == USAGE_DATABASE || row->kind == USAGE_COMMAND) return true;
-    if (row->kind == USAGE_INDEX && row->name_size < USAGE_NAME_MAX) {
+    if (row->kind == USAGE_INDEX) {
         const struct catalog_entry *entry =
             catalog_find(node_of(call)->catalog, row->db, usage_row_name(row));
         if (entry != NULL) return index_may_be_named(call, entry);

@@ -52,6 +52,7 @@ base_lib = static_library('eir_base',
     'table.c',
     'text.c',
     'usage.c',
+    'usage_name.c',
   ),
   include_directories: src_inc, dependencies: [jemalloc_dep, lzf_dep, lz4_dep, zstd_dep, math_dep, threads_dep])
 base_dep = declare_dependency(link_with: base_lib, include_directories: src_inc, dependencies: [jemalloc_dep, lzf_dep, lz4_dep, zstd_dep, math_dep, threads_dep])

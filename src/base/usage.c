@@ -1,4 +1,4 @@
-/* Reports of usage: the prefixes of a key, and summing and ranking rows. */
+/* Reports of usage: summing and ranking rows. */
 #include "base/usage.h"
 
 #include "base/ensure.h"
@@ -19,34 +19,6 @@ const char *usage_kind_name(enum usage_kind kind)
     };
     ensure(kind < USAGE_KIND_COUNT);
     return names[kind];
-}
-
-/* ---- prefixes ---- */
-
-static size_t cut_after(struct bytes key, const char separators[3],
-                        struct bytes prefixes[USAGE_PREFIXES_MAX])
-{
-    size_t count = 0;
-    for (size_t i = 1; i < key.size && count < USAGE_PREFIXES_MAX; i++) {
-        char byte = key.data[i];
-        if (byte == separators[0] || byte == separators[1] || byte == separators[2])
-            prefixes[count++] = bytes_of(key.data, i + 1);
-    }
-    return count;
-}
-
-/* Most applications separate the parts of a key by colons, and then use dashes and the like within
- * a part. So those count only in a key that has nothing better. */
-size_t usage_find_prefixes(struct bytes key, struct bytes prefixes[USAGE_PREFIXES_MAX])
-{
-    key.size = MIN(key.size, (size_t)USAGE_NAME_MAX);
-    size_t count = cut_after(key, ":/|", prefixes);
-    if (count == 0) count = cut_after(key, "._-", prefixes);
-    if (count > 0) return count;
-    size_t size = 0;
-    while (size < key.size && (key.data[size] < '0' || key.data[size] > '9')) size++;
-    prefixes[0] = bytes_of(key.data, size);
-    return size > 0 && size < key.size;
 }
 
 /* ---- adding ---- */
@@ -74,7 +46,9 @@ void usage_add_row(struct usage_report *usage, enum usage_kind kind, uint32_t db
     }
     struct usage_row *row = &usage->rows[usage->count++];
     *row = (struct usage_row){ .kind = kind, .db = db, .amounts = amounts };
-    row->name_size = (uint8_t)MIN(name.size, (size_t)USAGE_NAME_MAX);
+    char scratch[USAGE_NAME_MAX];
+    name = usage_shorten(kind, name, scratch);
+    row->name_size = (uint8_t)name.size;
     if (name.size > 0) memcpy(row->name, name.data, row->name_size);
 }
 
@@ -98,6 +72,14 @@ static int by_name(const void *a, const void *b)
     return bytes_compare(usage_row_name(left), usage_row_name(right));
 }
 
+/* A shard without the data may still spend time on a name, for example on redirects. */
+static uint32_t shard_of_sum(const struct usage_row *a, const struct usage_row *b)
+{
+    if ((a->amounts.bytes > 0) != (b->amounts.bytes > 0))
+        return a->amounts.bytes > 0 ? a->shard : b->shard;
+    return a->shard == b->shard ? a->shard : USAGE_MANY_SHARDS;
+}
+
 void usage_merge(struct usage_report *usage)
 {
     if (usage->count == 0) return;
@@ -109,8 +91,8 @@ void usage_merge(struct usage_report *usage)
             *++last = *row;
             continue;
         }
+        last->shard = shard_of_sum(last, row);
         usage_amounts_add(&last->amounts, row->amounts);
-        if (last->shard != row->shard) last->shard = USAGE_MANY_SHARDS;
     }
     usage->count = (size_t)(last - usage->rows) + 1;
 }

@@ -3,24 +3,11 @@
 #ifndef EIR_BASE_USAGE_H
 #define EIR_BASE_USAGE_H
 
-#include "base/bytes.h"
+#include "base/usage_name.h"
 
 struct json;
 
-#define USAGE_NAME_MAX     64 /* a longer name is cut */
-#define USAGE_PREFIXES_MAX 3  /* of one key */
-#define USAGE_MANY_SHARDS  UINT32_MAX
-
-/* What a row sums up. The numbers are sent on the cluster bus. */
-enum usage_kind {
-    USAGE_DATABASE, /* with its search indexes */
-    USAGE_TAG,
-    USAGE_PREFIX,
-    USAGE_KEY,
-    USAGE_INDEX,
-    USAGE_COMMAND,
-    USAGE_KIND_COUNT
-};
+#define USAGE_MANY_SHARDS UINT32_MAX
 
 struct usage_amounts {
     uint64_t bytes, unevictable_bytes, key_count, cpu_us_per_s;
@@ -29,7 +16,7 @@ struct usage_amounts {
 struct usage_row {
     enum usage_kind kind;
     uint32_t db;
-    uint32_t shard; /* the reader's number for the one shard that has reported the row */
+    uint32_t shard; /* the reader's number for the one shard that the row is of */
     uint8_t name_size;
     char name[USAGE_NAME_MAX];
     struct usage_amounts amounts;
@@ -45,8 +32,6 @@ struct usage_report {
 
 /* The field that lists the rows of a kind, such as "tags". */
 const char *usage_kind_name(enum usage_kind kind);
-/* Finds the prefixes under which a key is counted, the shortest first. Returns their number. */
-size_t usage_find_prefixes(struct bytes key, struct bytes prefixes[USAGE_PREFIXES_MAX]);
 
 static inline struct bytes usage_row_name(const struct usage_row *row)
 {
@@ -55,7 +40,7 @@ static inline struct bytes usage_row_name(const struct usage_row *row)
 
 void usage_fini(struct usage_report *usage); /* leaves an empty report */
 void usage_amounts_add(struct usage_amounts *sum, struct usage_amounts more);
-/* Appends a row, and leaves the total as it is. */
+/* Appends a row with the name shortened, and leaves the total as it is. */
 void usage_add_row(struct usage_report *usage, enum usage_kind kind, uint32_t db, struct bytes name,
                    struct usage_amounts amounts);
 /* Appends the rows of a shard's report, and adds its total and its error. */

@@ -25,8 +25,6 @@
 #define SCALE_MAX 8.0
 /* Measured time includes what other processes took, so it may leave nothing unexplained. */
 #define SCALE_MIN 0.25
-/* A shortened key keeps at least this much of its beginning, before its hash tag. */
-#define HEAD_MIN 16
 
 /* ---- seconds ---- */
 
@@ -89,28 +87,12 @@ static void halve(struct slot_samples *samples, struct sampled_second *second)
     set_interval(samples, 2 * samples->interval);
 }
 
-static void append_name(struct slot_sample *sample, struct bytes part, size_t size_max)
+static void set_name(struct slot_sample *sample, enum usage_kind kind, struct bytes name)
 {
-    size_t size = MIN(part.size, size_max);
-    ensure(sample->name_size + size <= SAMPLE_NAME_MAX);
-    if (size > 0) memcpy(sample->name + sample->name_size, part.data, size);
-    sample->name_size += size;
-}
-
-/* Of a long key, the beginning and the hash tag are kept, since they tell whose it is. */
-static void set_name(struct slot_sample *sample, struct bytes name)
-{
-    struct bytes tag = key_hash_tag(name);
-    if (tag.size == 0 || tag.data + tag.size < name.data + SAMPLE_NAME_MAX) {
-        append_name(sample, name, SAMPLE_NAME_MAX);
-        return;
-    }
-    size_t room = SAMPLE_NAME_MAX - 2, head_size = (size_t)(tag.data - name.data) - 1;
-    head_size = MIN(head_size, MAX(room - MIN(tag.size, room), HEAD_MIN));
-    append_name(sample, name, head_size);
-    append_name(sample, BYTES("{"), 1);
-    append_name(sample, tag, room - head_size);
-    append_name(sample, BYTES("}"), 1);
+    char scratch[USAGE_NAME_MAX];
+    name = usage_shorten(kind, name, scratch);
+    sample->name_size = (uint8_t)name.size;
+    if (name.size > 0) memcpy(sample->name, name.data, name.size);
 }
 
 static void set_subject(struct engine *engine, struct slot_sample *sample,
@@ -122,7 +104,7 @@ static void set_subject(struct engine *engine, struct slot_sample *sample,
         sample->slot = (int16_t)pinned_slot(request->db);
     if (entry->flags & CMD_NAMES_INDEX && command_index_place(entry) < request->argc) {
         sample->subject = SAMPLE_OF_INDEX;
-        set_name(sample, request->argv[command_index_place(entry)]);
+        set_name(sample, USAGE_INDEX, request->argv[command_index_place(entry)]);
         return;
     }
     struct key_places *places = &engine->places;
@@ -134,7 +116,7 @@ static void set_subject(struct engine *engine, struct slot_sample *sample,
     }
     sample->slot = (int16_t)keyspace_slot_of(engine->keyspace, request->db, name);
     sample->subject = SAMPLE_OF_KEY;
-    set_name(sample, name);
+    set_name(sample, USAGE_KEY, name);
 }
 
 /* Returns how many intervals have ended. Their length varies by half either way, since a fixed one

@@ -4,6 +4,7 @@
 
 #include "base/digest.h"
 #include "base/prng.h"
+#include "base/usage_name.h"
 
 struct command_entry;
 struct engine;
@@ -17,7 +18,7 @@ void engine_slot_cpu(const struct engine *engine, time_ms now_ms, uint32_t us_pe
  * known. Borrowed. */
 struct bytes engine_slot_busiest_name(const struct engine *engine, uint32_t slot);
 
-/* One sample. Its names are borrowed until the engine runs again, and long ones are shortened. */
+/* One sample. Its names are borrowed until the engine runs again, and are those of usage_name.h. */
 struct cpu_sample {
     double us_per_s;                   /* the time of all requests that the sample stands for */
     const struct command_entry *entry; /* NULL: an unknown command */
@@ -42,7 +43,6 @@ void engine_note_cpu(struct engine *engine, time_ms now_ms, time_us cpu_us);
 #define COST_OF_READ    (6000 * COSTS_PER_NS) /* the system calls that receive and answer input */
 
 #define SAMPLES_PER_SECOND_MAX 256
-#define SAMPLE_NAME_MAX        64
 
 struct slot_sample {
     const struct command_entry *entry;
@@ -52,7 +52,7 @@ struct slot_sample {
     uint8_t subject : 2;
     bool is_measured : 1;
     uint8_t name_size;
-    char name[SAMPLE_NAME_MAX];
+    char name[USAGE_NAME_MAX];
 };
 
 struct sampled_second {
@@ -64,7 +64,7 @@ struct sampled_second {
 
 struct slot_samples {
     int64_t until;      /* the cost that may pass before the next sample is taken */
-    uint64_t run_ticks; /* the running request's time is counted up to here */
+    uint64_t run_ticks; /* the running command's uncounted time is that since then */
     int64_t interval;   /* the mean cost between two samples */
     int64_t second;     /* the latest that has begun */
     int64_t cpu_second; /* when engine_note_cpu was last called, and with what */

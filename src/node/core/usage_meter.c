@@ -165,8 +165,8 @@ static int64_t add_key(void *context, const struct key_memory *key)
     if (!pass->has_names) return 0;
     tally_add(&pass->tally, USAGE_DATABASE, BYTES_EMPTY, &tallied);
     size_t name_count = tally_add_key(&pass->tally, key->name, &tallied);
-    /* The search for a hash tag reads the whole key. */
-    return (int64_t)(name_count * EFFORT_PER_NAME + key->name.size / KIB);
+    /* The search for a hash tag reads the whole key, and so does the checksum of a long one. */
+    return (int64_t)(name_count * EFFORT_PER_NAME + key->name.size / 64);
 }
 
 /* An index shrinks as its keys are evicted. It counts as unevictable only where no key can be. */

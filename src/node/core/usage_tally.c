@@ -23,7 +23,8 @@ void tally_fini(struct usage_tally *tally)
 void tally_add(struct usage_tally *tally, enum usage_kind kind, struct bytes name,
                const struct tallied *tallied)
 {
-    name.size = MIN(name.size, (size_t)USAGE_NAME_MAX);
+    char scratch[USAGE_NAME_MAX];
+    name = usage_shorten(kind, name, scratch);
     struct weighted_name added = { .hash = name.size > 0 ? hash_bytes(&tally->hash_key, name) : 0,
                                    .db = tallied->db,
                                    .name = name,
@@ -34,6 +35,9 @@ void tally_add(struct usage_tally *tally, enum usage_kind kind, struct bytes nam
 
 size_t tally_add_key(struct usage_tally *tally, struct bytes key, const struct tallied *tallied)
 {
+    /* A sample of CPU time has only the shortened key, and must get the same rows. */
+    char scratch[USAGE_NAME_MAX];
+    key = usage_shorten(USAGE_KEY, key, scratch);
     struct bytes tag = key_hash_tag(key), prefixes[USAGE_PREFIXES_MAX];
     size_t count = usage_find_prefixes(key, prefixes);
     bool is_large = tally->unit != TALLY_BYTES || tallied->amount >= LARGE_KEY_BYTES;

@@ -72,6 +72,17 @@ class Single(PagesCase):
                 ("dear", "cheap"), ("job:{dear}:", "page:{cheap}:"), ("eval", "get")))
         wait_until(is_found, 30)
 
+    def test_long_names_that_begin_alike_are_not_summed(self):
+        server = self.start_server()
+        client = server.client()
+        fill(client, "app:" + "x" * 100 + "%d", 5, 20000)
+        fill(client, "{" + "\u20ac" * 30 + "%d}", 2, 20000)
+        found = usage(server)
+        self.assertEqual([row["key_count"] for row in found["keys"]], [1] * 7)
+        self.assertEqual([row["key_count"] for row in found["tags"]], [1] * 2)
+        self.assertRegex(found["tags"][0]["name"], "^\u20ac+\u2026[0-9a-f]{8}$")
+        self.assertEqual([row["name"] for row in found["prefixes"]], ["app:"])
+
     def test_names_stay_text(self):
         server = self.start_with_pages()
         server.call("SET", b"{" + HOSTILE + b"}:1", "v" * 100000)
@@ -163,6 +174,7 @@ class Shards(PagesCase):
         self.assertEqual(sum(shard["slot_count"] for shard in found["shards"]), eirtest.SLOT_COUNT)
         self.assertEqual([(row["db"], row["key_count"]) for row in found["databases"]],
                          [(0, 1600), (5, 1)])
+        self.assertEqual([row["shard"] is None for row in found["databases"]], [True, False])
         page, acme = by_name(found["prefixes"])["page:"], by_name(found["tags"])["acme"]
         self.assertEqual((page["key_count"], page["shard"]), (600, None))
         self.assertEqual((acme["key_count"], acme["shard"]), (1000, "127.0.0.1:%d" % holder.port))
