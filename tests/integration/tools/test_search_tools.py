@@ -106,9 +106,9 @@ class Imports(Case):
         source.call("FT.CREATE", "taken", "SCHEMA", "n", "NUMERIC")
         in_database(source, 1, "FT.CREATE", "far", "SCHEMA", "n", "NUMERIC")
         node.call("FT.CREATE", "taken", "SCHEMA", "t", "TAG")
-        for _ in range(2):
+        for text in 'Imported the search index "shop"', 'The search index "shop" exists already':
             said = tool("import", node.address, "--cluster-from", source.address)
-            self.assertIn('Imported the search index "shop"', said)
+            self.assertIn(text, said)
             self.assertRegex(said, 'Not imported: the search index "taken".*differs')
             self.assertEqual(total(node), COUNT)
             self.assertEqual(sorted(self.checked(node)), ["shop", "taken"])

@@ -148,6 +148,7 @@ TEST(a_query_in_a_transaction_or_script_fails_at_its_timeout_and_the_rest_runs)
     SAY(ASKER, "MULTI\r\nINCR n\r\n" LONG " TIMEOUT 1\r\nINCR n\r\nEXEC");
     HEARS_OF(ASKER, "*3\r\n:1\r\n" TIMED_OUT ":2\r\n");
     SAY(ASKER, "EVAL \"return redis.pcall('FT.SEARCH', 'i', '*oo*', 'TIMEOUT', 1)\" 0");
+    shell_pass(&shell, 1); /* reading the clock before the call has used up the script's slice */
     HEARS(ASKER, TIMED_OUT);
 }
 
