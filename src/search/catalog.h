@@ -165,6 +165,8 @@ struct catalog_stats {
 void catalog_stats_read(const struct catalog_entry *entry, struct catalog_stats *stats);
 /* The documents in the slots whose bits are set. */
 uint64_t catalog_count_in_slots(const struct catalog_entry *entry, const uint8_t *slots);
+/* See search_index_charge_slots. */
+size_t catalog_charge_slots(const struct catalog_entry *entry, uint64_t *slot_bytes);
 /* The sums over all indexes, and the share of the least advanced backfill. Queries and failures
  * include those of dropped indexes. Reading them takes constant time. */
 void catalog_totals_read(const struct search_catalog *catalog, struct catalog_stats *stats);

@@ -153,6 +153,12 @@ uint64_t catalog_count_in_slots(const struct catalog_entry *entry, const uint8_t
     return entry->derived == NULL ? 0 : search_index_count_in_slots(entry->derived->index, slots);
 }
 
+size_t catalog_charge_slots(const struct catalog_entry *entry, uint64_t *slot_bytes)
+{
+    return entry->derived == NULL ? 0
+                                  : search_index_charge_slots(entry->derived->index, slot_bytes);
+}
+
 void catalog_totals_read(const struct search_catalog *catalog, struct catalog_stats *stats)
 {
     *stats = (struct catalog_stats){ .stale_count = catalog->lag.stale_count,

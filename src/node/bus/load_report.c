@@ -3,7 +3,9 @@
  * Writes keep no account of memory by slot. Instead a pass over the keys measures it, a slice in
  * each turn. A pass over all slots is repeated only after a rest that grows with its effort, or
  * when the memory in use has changed. In between, a report measures just the slots whose number of
- * keys has changed much. Effort is counted, never timed, so the simulator repeats it exactly. */
+ * keys has changed much. Effort is counted, never timed, so the simulator repeats it exactly.
+ *
+ * A slot's size includes its share of the search indexes, which its next owner will build too. */
 #include "node/bus/load_report.h"
 
 #include "base/memory.h"
@@ -29,6 +31,13 @@
 /* A measurement of the keys' memory may be used in load reports until the next measurement is
  * overdue by this long. */
 #define USABLE_AFTER_REST_MS 60000
+/* Sharing an index out costs as much effort as so many keys, and one more for so many slots. */
+#define INDEX_EFFORT           4
+#define INDEX_SLOTS_PER_EFFORT 4
+/* After slots have arrived, no load is reported while the indexes have more new keys than this to
+ * read, unless that backlog has not shrunk while so many reports were asked for. */
+#define BACKLOG_BYTES_MAX ((size_t)64 << 10)
+#define BACKLOG_ASKS_MAX  10
 /* So many keys of the largest slot are looked at for its name, and so many elements of each. */
 #define NAME_SAMPLES 32
 
@@ -46,10 +55,17 @@ struct load_report {
     bool measures_all; /* the running memory measurement covers all slots, not only changed ones */
     bool is_in_slot;   /* measuring one slot's memory use has begun, and is not finished */
     struct slot_memory_walk walk;
+    /* Owned; each slot's share of the indexes. NULL until the running pass needs it. */
+    uint64_t *index_bytes;
+    size_t indexes_left; /* so many have yet to be shared out */
     /* The following fields describe the last time that the memory of all slots was measured. */
     uint64_t effort;
     uint64_t used_bytes;
     time_ms rest_until_ms;
+    struct slot_set owned; /* when a report was last asked for */
+    /* The indexes' least backlog since slots have arrived, and how many more asks wait for less. */
+    size_t least_backlog_bytes;
+    unsigned asks_left;
     bool lacks_memory; /* see review_memory */
 };
 
@@ -79,6 +95,19 @@ static bool has_measurable_data(const struct node *node)
     return node->has_begun && !follows_member(node) && !node_is_loading(node);
 }
 
+static void end_pass(struct load_report *report)
+{
+    report->is_measuring = false;
+    memory_free(report->index_bytes);
+    report->index_bytes = NULL;
+}
+
+static void forget_slots(struct load_report *report)
+{
+    end_pass(report);
+    report->is_known = false;
+}
+
 static void begin_pass(const struct node *node, struct load_report *report)
 {
     time_ms now_ms = node->clock.now_ms;
@@ -95,6 +124,23 @@ static void begin_pass(const struct node *node, struct load_report *report)
     report->used_bytes = load_used_bytes(node);
 }
 
+/* Shares the indexes out among the slots, once in a pass. Returns false if `effort` runs out first.
+ * It goes from the last index down, so that a drop in between makes it skip none. */
+static bool measure_indexes(const struct node *node, struct load_report *report, int64_t *effort)
+{
+    if (report->index_bytes == NULL) {
+        report->index_bytes = memory_alloc_zero(SLOT_COUNT * sizeof(*report->index_bytes));
+        report->indexes_left = SIZE_MAX;
+    }
+    report->indexes_left = MIN(report->indexes_left, catalog_count(node->catalog));
+    while (report->indexes_left > 0 && *effort > 0) {
+        const struct catalog_entry *entry = catalog_at(node->catalog, --report->indexes_left);
+        size_t slot_count = catalog_charge_slots(entry, report->index_bytes);
+        *effort -= (int64_t)(INDEX_EFFORT + slot_count / INDEX_SLOTS_PER_EFFORT);
+    }
+    return report->indexes_left == 0;
+}
+
 /* Measures the memory of one slot. Returns false if this turn's work budget, `effort`, runs out
  * before the slot is finished. */
 static bool measure_slot(const struct node *node, struct load_report *report, int64_t *effort)
@@ -106,11 +152,13 @@ static bool measure_slot(const struct node *node, struct load_report *report, in
         if (key_count == 0) *measure = (struct slot_measure){ 0 };
         bool is_due = report->measures_all || differs(key_count, measure->key_count, 8);
         if (key_count == 0 || !is_due) return true;
+        if (!measure_indexes(node, report, effort)) return false;
         *walk = (struct slot_memory_walk){ .slot = walk->slot };
     }
     report->is_in_slot = !keyspace_measure_slot(node->keyspace, walk, effort);
     if (report->is_in_slot) return false;
-    *measure = (struct slot_measure){ walk->bytes, walk->key_count };
+    *measure =
+        (struct slot_measure){ walk->bytes + report->index_bytes[walk->slot], walk->key_count };
     return true;
 }
 
@@ -122,11 +170,48 @@ static void measure_slice(struct node *node, struct load_report *report)
     node_mark(node, "load report");
     if (report->measures_all) report->effort += (uint64_t)(SLICE_EFFORT - effort);
     if (report->walk.slot < SLOT_COUNT) return;
-    report->is_measuring = false;
+    end_pass(report);
     report->is_known = true;
     if (report->measures_all)
         report->rest_until_ms =
             node->clock.now_ms + (time_ms)(report->effort / EFFORT_PER_MS_OF_REST);
+}
+
+/* ---- slots that have arrived ---- */
+
+static bool has_gained_slots(const struct node *node, struct load_report *report)
+{
+    struct slot_set before = report->owned;
+    report->owned = (struct slot_set){ { 0 } };
+    bool has_gained = false;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        if (cluster_slot_owners(node->cluster)[slot] != 0) continue;
+        slot_set_add(&report->owned, slot);
+        has_gained |= !slot_set_has(&before, slot);
+    }
+    return has_gained;
+}
+
+/* A slot arrives faster than its keys are indexed. Until they are, the slot and this node seem
+ * smaller than they will be, and the planner would send more. Clients' writes can keep up a backlog
+ * for ever, so the wait lasts only while it shrinks. */
+static bool awaits_indexes(const struct node *node, struct load_report *report)
+{
+    size_t backlog_bytes = catalog_lag(node->catalog)->new_bytes;
+    if (has_gained_slots(node, report)) {
+        end_pass(report); /* it may have measured the indexes without them */
+        report->least_backlog_bytes = SIZE_MAX;
+    }
+    if (backlog_bytes <= BACKLOG_BYTES_MAX) {
+        report->least_backlog_bytes = 0;
+        report->asks_left = 0;
+    } else if (backlog_bytes < report->least_backlog_bytes) {
+        report->least_backlog_bytes = backlog_bytes;
+        report->asks_left = BACKLOG_ASKS_MAX;
+    } else if (report->asks_left > 0) {
+        report->asks_left--;
+    }
+    return report->asks_left > 0;
 }
 
 /* ---- answering ---- */
@@ -150,17 +235,6 @@ static uint64_t *estimate_slots(const struct node *node, const struct load_repor
         bytes[slot] = (uint64_t)((double)measure->bytes * scale);
     }
     return bytes;
-}
-
-/* A search index grows and shrinks with its keys, so each slot is charged a part of the indexes. */
-static void add_indexes(const struct node *node, uint64_t *slot_bytes)
-{
-    struct catalog_stats stats;
-    catalog_totals_read(node->catalog, &stats);
-    uint64_t total = 0, live = stats.index.bytes - MIN(stats.index.dead_bytes, stats.index.bytes);
-    for (unsigned slot = 0; live > 0 && slot < SLOT_COUNT; slot++) total += slot_bytes[slot];
-    for (unsigned slot = 0; total > 0 && slot < SLOT_COUNT; slot++)
-        slot_bytes[slot] += (uint64_t)((double)slot_bytes[slot] / (double)total * (double)live);
 }
 
 /* Finds the name that has most of the bytes, by the majority vote of Boyer and Moore. */
@@ -210,7 +284,6 @@ static void answer(struct node *node, struct load_report *report)
                                  .limit_bytes = load_limit_bytes(node),
                                  .slot_bytes = slot_bytes };
     if (slot_bytes != NULL) {
-        add_indexes(node, slot_bytes);
         load.slot_cpu = slot_cpu = memory_alloc_zero(SLOT_COUNT * sizeof(*slot_cpu));
         engine_slot_cpu(node->engine, node->clock.now_ms, slot_cpu);
         name_slots(node, &load);
@@ -246,14 +319,18 @@ static void load_report_take_effect(struct node *node, const struct cluster_effe
     struct load_report *report = node->load_report;
     if (effect->type != CLUSTER_MEASURE_LOAD || report->answer_due_ms != 0) return;
     report->answer_due_ms = node->clock.now_ms + ANSWER_WITHIN_MS;
-    if (!report->is_measuring && has_measurable_data(node)) begin_pass(node, report);
+    if (!has_measurable_data(node)) return;
+    if (awaits_indexes(node, report))
+        forget_slots(report);
+    else if (!report->is_measuring)
+        begin_pass(node, report);
 }
 
 static void load_report_turn(struct node *node)
 {
     struct load_report *report = node->load_report;
     if (!report->is_measuring && report->answer_due_ms == 0) return;
-    if (!has_measurable_data(node)) report->is_known = report->is_measuring = false;
+    if (!has_measurable_data(node)) forget_slots(report);
     if (report->is_measuring && node_keyspace_is_consistent(node)) measure_slice(node, report);
     if (report->answer_due_ms == 0) return;
     if (!report->is_measuring || node->clock.now_ms >= report->answer_due_ms) answer(node, report);
@@ -271,12 +348,12 @@ static time_ms load_report_deadline(const struct node *node)
  * may replace a replica's data at any time. */
 static void load_report_role_changed(struct node *node)
 {
-    struct load_report *report = node->load_report;
-    if (follows_member(node)) report->is_known = report->is_measuring = false;
+    if (follows_member(node)) forget_slots(node->load_report);
 }
 
 static void load_report_destroy(struct node *node)
 {
+    end_pass(node->load_report);
     memory_free(node->load_report->slots);
 }
 

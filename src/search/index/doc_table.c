@@ -229,7 +229,8 @@ static void retire(struct doc_table *table, uint64_t hash, struct search_doc *do
     uint64_t death = death_of(table, doc);
     if (death == DEATH_NONE) {
         death = table->last_snapshot;
-        uint32_t taken = slot_docs_take(&table->slots, doc->slot, 1, &table->bytes);
+        struct slot_docs one = { doc->slot, 1, trailer_of(doc).record_count };
+        uint32_t taken = slot_docs_take(&table->slots, one, &table->bytes);
         ensure(taken == 1);
     } else if (--table->dropped_count == 0) {
         pair_tree_clear(&table->drops, NULL, &table->bytes);
@@ -259,7 +260,8 @@ void doc_table_add(struct doc_table *table, const struct doc_facts *facts, struc
     struct search_doc *doc = doc_create(facts, values, fields, &table->bytes);
     doc->id = ++table->last_id;
     id_trie_append(&table->ids, doc->id, doc, &table->bytes);
-    slot_docs_add_one(&table->slots, facts->slot, &table->bytes);
+    slot_docs_add(&table->slots, (struct slot_docs){ facts->slot, 1, facts->record_count },
+                  &table->bytes);
     table->length_sum += facts->size.length;
     if (old == NULL) {
         table_insert(&table->by_key, &table->rules, facts->hash, doc);
@@ -287,7 +289,8 @@ static void note_drop(struct doc_table *table, struct slot_docs docs)
 
 bool doc_table_drop_slot(struct doc_table *table, uint32_t slot)
 {
-    uint32_t count = slot_docs_take(&table->slots, slot, UINT32_MAX, &table->bytes);
+    uint32_t count =
+        slot_docs_take(&table->slots, (struct slot_docs){ slot, UINT32_MAX }, &table->bytes);
     if (count > 0) note_drop(table, (struct slot_docs){ slot, count });
     return count > 0;
 }

@@ -200,3 +200,25 @@ void search_index_stats_read(const struct search_index *index, struct search_ind
         .graphs = graphs,
     };
 }
+
+/* Terms and postings go by a slot's records, since one tenant's documents may be far longer than
+ * another's. Vectors and the rest go by its documents. */
+size_t search_index_charge_slots(const struct search_index *index, uint64_t *slot_bytes)
+{
+    const struct slot_doc_counts *counts = &index->docs.slots;
+    struct search_index_stats stats;
+    search_index_stats_read(index, &stats);
+    uint64_t record_count = 0;
+    for (uint32_t i = 0; i < counts->count; i++) record_count += counts->items[i].record_count;
+    size_t live = stats.bytes - MIN(stats.dead_bytes, stats.bytes);
+    size_t of_records =
+        record_count == 0
+            ? 0
+            : MIN(live, share_of(index->record_bytes, record_count, index->record_count));
+    for (uint32_t i = 0; i < counts->count; i++) {
+        struct slot_docs docs = counts->items[i];
+        slot_bytes[docs.slot] += share_of(of_records, docs.record_count, record_count) +
+                                 share_of(live - of_records, docs.count, stats.document_count);
+    }
+    return counts->count;
+}

@@ -64,5 +64,8 @@ struct search_index_stats {
 /* The documents in the slots whose bits are set. */
 uint64_t search_index_count_in_slots(const struct search_index *index, const uint8_t *slots);
 void search_index_stats_read(const struct search_index *index, struct search_index_stats *stats);
+/* Adds to the bytes of each slot its share of the index's live memory. Returns how many have one.
+ */
+size_t search_index_charge_slots(const struct search_index *index, uint64_t *slot_bytes);
 
 #endif

@@ -40,25 +40,26 @@ static uint32_t find(const struct slot_doc_counts *counts, uint32_t slot)
     return low;
 }
 
-void slot_docs_add_one(struct slot_doc_counts *counts, uint32_t slot, size_t *bytes)
+void slot_docs_add(struct slot_doc_counts *counts, struct slot_docs docs, size_t *bytes)
 {
-    uint32_t at = find(counts, slot);
-    if (at == counts->count || counts->items[at].slot != slot) {
+    uint32_t at = find(counts, docs.slot);
+    if (at == counts->count || counts->items[at].slot != docs.slot) {
         if (counts->count == counts->capacity) resize(counts, MAX(2 * counts->count, 1u), bytes);
         memmove(counts->items + at + 1, counts->items + at,
                 (counts->count++ - at) * sizeof(*counts->items));
-        counts->items[at] = (struct slot_docs){ slot, 0 };
+        counts->items[at] = (struct slot_docs){ docs.slot };
     }
-    counts->items[at].count++;
+    counts->items[at].count += docs.count;
+    counts->items[at].record_count += docs.record_count;
 }
 
-uint32_t slot_docs_take(struct slot_doc_counts *counts, uint32_t slot, uint32_t count,
-                        size_t *bytes)
+uint32_t slot_docs_take(struct slot_doc_counts *counts, struct slot_docs docs, size_t *bytes)
 {
-    uint32_t at = find(counts, slot);
-    if (at == counts->count || counts->items[at].slot != slot) return 0;
-    count = MIN(count, counts->items[at].count);
+    uint32_t at = find(counts, docs.slot);
+    if (at == counts->count || counts->items[at].slot != docs.slot) return 0;
+    uint32_t count = MIN(docs.count, counts->items[at].count);
     counts->items[at].count -= count;
+    counts->items[at].record_count -= docs.record_count;
     if (counts->items[at].count > 0) return count;
     memmove(counts->items + at, counts->items + at + 1,
             (--counts->count - at) * sizeof(*counts->items));

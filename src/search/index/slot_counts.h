@@ -1,5 +1,5 @@
-/* How many documents an index has in each slot. Only slots that have some take memory, since a
- * shard may have thousands of small indexes. */
+/* How many documents and records an index has in each slot. Only slots that have some take memory,
+ * since a shard may have thousands of small indexes. */
 #ifndef EIR_SEARCH_INDEX_SLOT_COUNTS_H
 #define EIR_SEARCH_INDEX_SLOT_COUNTS_H
 
@@ -7,6 +7,7 @@
 
 struct slot_docs {
     uint32_t slot, count;
+    uint64_t record_count;
 };
 
 /* All zero is empty. `bytes` is the sum that counts the memory (counted.h). */
@@ -16,10 +17,9 @@ struct slot_doc_counts {
 };
 
 void slot_docs_fini(struct slot_doc_counts *counts, size_t *bytes);
-void slot_docs_add_one(struct slot_doc_counts *counts, uint32_t slot, size_t *bytes);
-/* Subtracts up to `count`, and returns how many that were. */
-uint32_t slot_docs_take(struct slot_doc_counts *counts, uint32_t slot, uint32_t count,
-                        size_t *bytes);
+void slot_docs_add(struct slot_doc_counts *counts, struct slot_docs docs, size_t *bytes);
+/* Subtracts up to so many documents, and returns how many that were. */
+uint32_t slot_docs_take(struct slot_doc_counts *counts, struct slot_docs docs, size_t *bytes);
 /* Removes the slots whose bits are set. */
 void slot_docs_remove(struct slot_doc_counts *counts, const uint8_t *slots, size_t *bytes);
 
