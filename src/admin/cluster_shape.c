@@ -7,8 +7,10 @@
 #include "admin/cluster_orders.h"
 #include "admin/info.h"
 #include "base/number.h"
+#include "base/text.h"
 #include "cluster/plan_view.h"
 #include "cluster/view.h"
+#include "engine/acl/acl.h"
 #include "keyspace/pinned.h"
 #include "node/bus/bus.h"
 #include "node/bus/pending_orders.h"
@@ -145,7 +147,19 @@ static int64_t pause_seconds(const struct plan *plan)
     return plan->pause_left_s == PAUSE_FOR_EVER ? -1 : (int64_t)plan->pause_left_s;
 }
 
-static void write_plan(struct resp_writer *writer, const struct plan *plan)
+static void write_note(struct resp_writer *writer, const char *note, const struct slot_name *name)
+{
+    struct buffer text = { 0 };
+    buffer_append_text(&text, note);
+    if (name != NULL && name->size > 0) {
+        buffer_append_text(&text, ", for ");
+        text_append_quoted(&text, bytes_of(name->text, name->size));
+    }
+    resp_bulk(writer, buffer_bytes(&text));
+    buffer_fini(&text);
+}
+
+static void write_plan(struct resp_writer *writer, const struct plan *plan, bool shows_names)
 {
     resp_map(writer, 17);
     write_text(writer, "state", shape_state_name(plan->state));
@@ -171,7 +185,8 @@ static void write_plan(struct resp_writer *writer, const struct plan *plan)
     write_slots(writer, "pinned", &plan->pinned);
     write_slots(writer, "hot-slots", &plan->hot);
     write_list_head(writer, "notes", plan->note_count);
-    for (size_t i = 0; i < plan->note_count; i++) resp_bulk(writer, bytes_text(plan->notes[i]));
+    for (size_t i = 0; i < plan->note_count; i++)
+        write_note(writer, plan->notes[i], shows_names ? &plan->note_names[i] : NULL);
 }
 
 /* Tells in the plan which pinned database each hot slot holds. The planner knows only slots, but an
@@ -191,18 +206,39 @@ static void name_pinned_databases(const struct node *node, struct plan *plan)
 /* Replies to CLUSTER PLAN. If asking the members for new reports has failed, a plan from their old
  * reports is of more use than the error. */
 static void reply_plan(struct node *node, struct resp_writer *writer,
-                       const struct cluster_answer *survey)
+                       const struct cluster_answer *survey, bool shows_names)
 {
     struct plan *plan = cluster_plan(node->cluster);
     if (plan != NULL) name_pinned_databases(node, plan);
     if (plan != NULL)
-        write_plan(writer, plan);
+        write_plan(writer, plan, shows_names);
     else if (survey->is_error)
         resp_error_bytes(writer, bytes_text(survey->text));
     else
         resp_error_bytes(writer, BYTES("ERR CLUSTER PLAN needs consensus mode and its metadata. "
                                        "See CLUSTER CONSENSUS"));
     plan_destroy(plan);
+}
+
+static void reply_plan_with_names(struct node *node, struct resp_writer *writer,
+                                  const struct cluster_answer *survey)
+{
+    reply_plan(node, writer, survey, true);
+}
+
+static void reply_plan_without_names(struct node *node, struct resp_writer *writer,
+                                     const struct cluster_answer *survey)
+{
+    reply_plan(node, writer, survey, false);
+}
+
+/* As in USAGE, a hash tag or a key is for who may read the whole database. A slot's name may come
+ * from any of them. */
+static bool may_name_slots(const struct call *call)
+{
+    struct bytes prefix = BYTES("");
+    struct acl_prefix_right right = { call->entry, ACL_EVERY_DATABASE, &prefix, 1, ACL_READS };
+    return acl_caller_has_right(call, &right);
 }
 
 void cluster_run_plan(struct call *call)
@@ -213,7 +249,8 @@ void cluster_run_plan(struct call *call)
     order.ticket = pending_order_begin(call, &answer);
     bus_order(node, &order, &answer);
     if (call->session->kind != SESSION_PRIMARY) repl_perform(node);
-    pending_order_end_with(call, &answer, reply_plan);
+    pending_order_end_with(call, &answer,
+                           may_name_slots(call) ? reply_plan_with_names : reply_plan_without_names);
 }
 
 /* ---- CLUSTER INFO ---- */

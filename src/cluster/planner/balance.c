@@ -4,11 +4,8 @@
  * move back and forth, even where the estimates swing. */
 #include "cluster/planner/placement.h"
 
-#include "base/text.h"
-
-/* A slot is never called hot with fewer bytes, or with less than a hundredth of a core. */
-#define HOT_BYTES_MIN    ((uint64_t)256 << 10)
-#define HOT_US_PER_S_MIN 10000
+/* A slot is never called too large with fewer bytes. */
+#define HOT_BYTES_MIN ((uint64_t)256 << 10)
 
 struct totals {
     unsigned shards;
@@ -38,16 +35,12 @@ static void note_hot(struct census *census, unsigned slot, const char *verb, uin
     const struct member_load *load = &shard->primary->facts->load;
     const struct slot_name *name =
         load->busiest.slot == slot && load->busiest.size > 0 ? &load->busiest : &load->largest;
-    struct buffer text = { 0 };
-    if (name->slot == slot && name->size > 0) {
-        buffer_append_text(&text, ", for ");
-        text_append_quoted(&text, bytes_of(name->text, name->size));
-    }
-    buffer_append_byte(&text, '\0');
-    slot_set_add(&census->plan->hot, slot);
-    plan_note(census, "slot %u is hot: it %s %u %% of all %s%s; moving it would not help", slot,
-              verb, (unsigned)percent, whole, text.data);
-    buffer_fini(&text);
+    struct plan *plan = census->plan;
+    slot_set_add(&plan->hot, slot);
+    if (name->slot == slot && plan->note_count < PLAN_NOTES_MAX)
+        plan->note_names[plan->note_count] = *name;
+    plan_note(census, "slot %u is hot, and moving it would not help: it %s %u %% of all %s", slot,
+              verb, (unsigned)percent, whole);
 }
 
 /* Finds the slots that each have more data or traffic than an average shard. Such a slot overloads
@@ -57,12 +50,13 @@ void balance_find_hot_slots(struct census *census)
     struct totals totals;
     if (!sum_up(census, &totals)) return;
     uint64_t bytes_max = MAX(totals.bytes / totals.shards, HOT_BYTES_MIN);
-    uint64_t cpu_max = MAX(totals.cpu_us_per_s / totals.shards, HOT_US_PER_S_MIN);
+    uint64_t cpu_max = totals.cpu_us_per_s / totals.shards;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
-        if (census->input->metadata->owners[slot] == NO_SHARD) continue;
+        uint16_t owner = census->input->metadata->owners[slot];
+        if (owner == NO_SHARD) continue;
         uint64_t bytes = census_slot_bytes(census, slot), cpu = census_slot_cpu(census, slot);
         if (bytes > bytes_max) note_hot(census, slot, "holds", bytes * 100 / totals.bytes, "data");
-        if (cpu > cpu_max)
+        if (cpu > cpu_max && census->shards[owner].cpu_us_per_s >= BUSY_US_PER_S)
             note_hot(census, slot, "takes", cpu * 100 / totals.cpu_us_per_s, "CPU time");
     }
 }

@@ -5,6 +5,7 @@
  *   balance.c    evening out memory;  traffic.c: CPU time;  spread.c: zones, hosts and names
  *   shards.c     adding and removing shards
  *   slots.c      the steps that move slots;  placement.c: where the slots should be
+ *   move_order.c which of those moves come first
  *   replicas.c   adding and removing replicas; draining
  *   standby.c    which shard of a standby copies which shard of the active cluster
  *   steps.c      writing the plan
@@ -222,6 +223,8 @@ void balance_find_hot_slots(struct census *census);
 /* Why cluster-rebalance does nothing now, as a clause; NULL if nothing is in the way. */
 const char *balance_find_obstacle(const struct census *census);
 void balance_shards(struct census *census);
+/* The traffic of a shard with less than a fifth of a core is nobody's problem. */
+#define BUSY_US_PER_S 200000
 /* After a placement for balance, which has no step. */
 void traffic_balance(struct census *census);
 void primaries_spread(struct census *census);

@@ -4,6 +4,7 @@
 #define EIR_CLUSTER_PLANNER_PLAN_H
 
 #include "cluster/consensus/shape.h"
+#include "cluster/planner/slot_name.h"
 
 #define PLAN_STEPS_MAX 16
 #define PLAN_NOTES_MAX 8
@@ -100,6 +101,9 @@ struct plan {
     size_t note_count;
     /* Remarks on the plan, each a clause in lower case. */
     char notes[PLAN_NOTES_MAX][PLAN_TEXT_MAX];
+    /* Whose slot each note is about, if that is known. These are parts of keys, which not everyone
+     * may see, so no text of the plan contains them. */
+    struct slot_name note_names[PLAN_NOTES_MAX];
     size_t draining_count;
     struct draining_node *draining; /* owned; the nodes that are being drained */
 };

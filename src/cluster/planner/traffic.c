@@ -7,7 +7,6 @@
 
 #include <stdlib.h>
 
-#define BUSY_US_PER_S 200000
 /* How far a shard must be above the mean, and above its busiest slot: at rest, and while slots
  * move. A move must gain the third. */
 #define BEGIN_PERCENT 20

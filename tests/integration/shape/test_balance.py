@@ -66,9 +66,11 @@ class Balance(PlannerCase):
                              for number in range(5000)])
         wait_plan(asked, hot_slots=str(large), notes=lambda notes: str(large) in str(notes))
 
+        cluster.primary_of(busy).call("RPUSH", eirtest.key_in_slot(busy), *range(30000))
+
         def is_named(text):
             with cluster.primary_of(busy).client() as client:
-                client.pipeline([("GET", eirtest.key_in_slot(busy))] * 50000)
+                client.pipeline([("LPOS", eirtest.key_in_slot(busy), "absent")] * 1000)
             return str(busy) in text.split()
         wait_plan(asked, hot_slots=is_named)
 
