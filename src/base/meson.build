@@ -1,6 +1,7 @@
 base_lib = static_library('eir_base',
   files(
     'arena.c',
+    'bin_packing.c',
     'blocks.c',
     'bucket_times.c',
     'buffer.c',

@@ -2,12 +2,14 @@
  *
  * A packing from nothing, largest slots first, gives the *level*: the load that the greatest need
  * not pass. Large slots then stay unless they alone put their shard above it. Small ones fill the
- * gaps.
+ * gaps. If that does not empty the leaving shards, an exact search places the large slots.
  *
  * The planner places again after each step, with estimates that swing. So a shard takes slots only
  * up to a little above the level, and gives them away only when it is well above that. */
 #include "cluster/planner/placement.h"
 
+#include "base/bin_packing.h"
+#include "cluster/planner/move_order.h"
 #include <stdlib.h>
 
 /* How far above the level a shard must be to give slots away: at rest, and while slots move. Both
@@ -47,6 +49,14 @@ struct bin {
 struct large_slot {
     uint64_t bytes;
     unsigned slot;
+};
+
+/* The ways to place the large slots, in the order in which they are tried. */
+enum method {
+    METHOD_GREEDY,
+    METHOD_GAPS,           /* greedy too, but no slot displaces another */
+    METHOD_SEARCH_LEAVING, /* only the large slots of the leaving shards move */
+    METHOD_SEARCH_ALL,
 };
 
 struct packing {
@@ -193,7 +203,7 @@ static void set_limits(struct packing *packing, double level)
 
 /* Of the shards that can take the slot within the level, the emptiest has to give the fewest others
  * away for it. */
-static struct bin *find_home(struct packing *packing, struct large_slot large)
+static struct bin *find_home(struct packing *packing, struct large_slot large, bool displaces)
 {
     struct bin *owner = &packing->bins[packing->owners[large.slot]], *best = NULL;
     if (owner->stays &&
@@ -201,26 +211,77 @@ static struct bin *find_home(struct packing *packing, struct large_slot large)
         return owner;
     BINS_EACH(packing, bin)
     {
-        if (!bin->stays || bin->fixed_bytes + large.bytes > bin->fill_bytes) continue;
+        uint64_t bytes = displaces ? bin->fixed_bytes : bin->bytes;
+        if (!bin->stays || bytes + large.bytes > bin->fill_bytes) continue;
         if (best == NULL ||
             load_of(bin, bin->bytes + large.bytes) < load_of(best, best->bytes + large.bytes))
             best = bin;
     }
-    return best != NULL ? best : find_lowest(packing, large, true);
+    if (best != NULL) return best;
+    return displaces ? find_lowest(packing, large, true) : owner->stays ? owner : NULL;
 }
 
-static void place_large(struct packing *packing, bool from_nothing)
+static void put_large(struct packing *packing, struct large_slot large, struct bin *bin)
+{
+    /* A shard that is too full may stay so, but not if it is to take a slot. */
+    if (bin != &packing->bins[packing->owners[large.slot]]) {
+        bin->keep_bytes = MIN(bin->keep_bytes, bin->room_bytes);
+        bin->rest_bytes = MIN(bin->rest_bytes, bin->room_bytes);
+    }
+    put_in(packing, large.slot, bin);
+    bin->fixed_bytes += large.bytes;
+    bin->fixed_count++;
+}
+
+static void place_large(struct packing *packing, bool displaces)
 {
     for (size_t i = 0; i < packing->large_count; i++) {
         struct large_slot large = packing->large[i];
         if (large.bytes == 0) continue;
-        struct bin *bin =
-            from_nothing ? find_lowest(packing, large, true) : find_home(packing, large);
-        if (bin == NULL) continue;
-        put_in(packing, large.slot, bin);
-        bin->fixed_bytes += large.bytes;
-        bin->fixed_count++;
+        struct bin *bin = find_home(packing, large, displaces);
+        if (bin != NULL) put_large(packing, large, bin);
     }
+}
+
+static bool is_leaving(const struct packing *packing, unsigned slot)
+{
+    return !packing->bins[packing->owners[slot]].stays;
+}
+
+static void keep_staying_large(struct packing *packing)
+{
+    for (size_t i = 0; i < packing->large_count; i++) {
+        struct large_slot large = packing->large[i];
+        if (!is_leaving(packing, large.slot))
+            put_large(packing, large, &packing->bins[packing->owners[large.slot]]);
+    }
+}
+
+/* If the search finds nothing, the slots stay where they are. */
+static void search_large(struct packing *packing, bool moves_all)
+{
+    if (!moves_all) keep_staying_large(packing);
+    uint64_t *rooms = memory_alloc_zero(packing->bin_count * sizeof(*rooms));
+    BINS_EACH(packing, bin)
+    {
+        if (bin->stays && bin->room_bytes > bin->fixed_bytes)
+            rooms[bin - packing->bins] = bin->room_bytes - bin->fixed_bytes;
+    }
+    struct bin_item *items = memory_alloc((packing->large_count + 1) * sizeof(*items));
+    struct bin_packing search = { items, 0, rooms, packing->bin_count };
+    for (size_t i = 0; i < packing->large_count; i++) {
+        struct large_slot large = packing->large[i];
+        if (moves_all || is_leaving(packing, large.slot))
+            items[search.item_count++] =
+                (struct bin_item){ large.bytes, packing->owners[large.slot] };
+    }
+    bool is_found = bin_packing_search(&search);
+    for (size_t i = 0, at = 0; is_found && i < packing->large_count; i++) {
+        if (moves_all || is_leaving(packing, packing->large[i].slot))
+            put_large(packing, packing->large[i], &packing->bins[items[at++].bin]);
+    }
+    memory_free(items);
+    memory_free(rooms);
 }
 
 /* The level does not depend on which slots rest, or it would swing with them. */
@@ -416,19 +477,19 @@ static uint64_t overflow_of(const struct packing *packing, const struct bin *bin
     return bin->stays ? bin->bytes - MIN(bin->bytes, most) : bin->bytes;
 }
 
-static void count_moves(const struct packing *packing, struct placement *placement)
+/* Unless `can_move`, no slot of a leaving shard counts as placed. */
+static void count_moves(const struct packing *packing, struct placement *placement, bool can_move)
 {
     const struct census *census = packing->census;
     placement->largest_unplaced = SLOT_COUNT;
     placement->move_count = 0;
-    placement->missing_bytes = 0;
-    BINS_EACH(packing, bin) placement->missing_bytes += overflow_of(packing, bin);
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         uint16_t target = placement->targets[slot];
         ensure(target != LOOSE);
         placement->move_count += target != packing->owners[slot];
-        if (target == NO_SHARD || packing->bins[packing->owners[slot]].stays) continue;
-        if (packing->bins[target].stays && overflow_of(packing, &packing->bins[target]) == 0)
+        if (target == NO_SHARD || !is_leaving(packing, slot)) continue;
+        if (can_move && packing->bins[target].stays &&
+            overflow_of(packing, &packing->bins[target]) == 0)
             continue;
         if (placement->largest_unplaced == SLOT_COUNT ||
             census_slot_bytes(census, slot) >
@@ -437,14 +498,64 @@ static void count_moves(const struct packing *packing, struct placement *placeme
     }
 }
 
-static void place_all(struct packing *packing, const struct bin *begun, bool from_nothing,
+static void place_all(struct packing *packing, const struct bin *begun, enum method method,
                       bool evens_counts)
 {
     restore_bins(packing, begun);
     memcpy(packing->placement->targets, packing->owners, sizeof(packing->placement->targets));
-    place_large(packing, from_nothing);
+    if (method < METHOD_SEARCH_LEAVING)
+        place_large(packing, method == METHOD_GREEDY);
+    else
+        search_large(packing, method == METHOD_SEARCH_ALL);
     place_small(packing, evens_counts);
-    count_moves(packing, packing->placement);
+    struct placement *placement = packing->placement;
+    count_moves(packing, placement, true);
+    if (packing->goal == PLACE_FOR_BALANCE || placement->largest_unplaced < SLOT_COUNT) return;
+    /* Only the search may make room with large slots. It keeps to its packing after each move,
+     * while a greedy one may change, and send a slot back. */
+    const struct slot_set *movable = method == METHOD_SEARCH_ALL ? NULL : &packing->small;
+    if (!move_order_narrow(packing->census, placement->targets, movable))
+        count_moves(packing, placement, false);
+}
+
+static int64_t free_bytes_of(const struct bin *bin)
+{
+    return (int64_t)bin->room_bytes - (int64_t)bin->fixed_bytes;
+}
+
+/* Returns how much more room each staying shard needs for all slots together. That includes what a
+ * full shard has above its room, and the gap that the last small slot may leave. */
+static int64_t find_mean_shortfall(const struct packing *packing)
+{
+    int64_t sum = 0, count = 0;
+    BINS_EACH(packing, bin)
+    {
+        sum += (int64_t)bin->bytes - (bin->stays ? (int64_t)bin->room_bytes : 0);
+        count += bin->stays;
+    }
+    ensure(count > 0);
+    return sum / count + (int64_t)packing->small_bytes_max;
+}
+
+/* Returns an amount of room that is enough if each staying shard gets it: with it, no large slot
+ * need move but those of the leaving shards. */
+static uint64_t find_shortfall(struct packing *packing, const struct bin *begun)
+{
+    restore_bins(packing, begun);
+    int64_t shortfall = MAX(find_mean_shortfall(packing), 0);
+    for (size_t i = 0; i < packing->large_count; i++)
+        packing->bins[packing->owners[packing->large[i].slot]].fixed_bytes +=
+            packing->large[i].bytes;
+    for (size_t i = 0; i < packing->large_count; i++) {
+        if (!is_leaving(packing, packing->large[i].slot)) continue;
+        struct bin *best = NULL;
+        BINS_EACH(packing, bin)
+        if (bin->stays && (best == NULL || free_bytes_of(bin) > free_bytes_of(best))) best = bin;
+        ensure(best != NULL);
+        best->fixed_bytes += packing->large[i].bytes;
+        shortfall = MAX(shortfall, -free_bytes_of(best));
+    }
+    return (uint64_t)shortfall;
 }
 
 static bool are_counts_even(const struct packing *packing)
@@ -465,19 +576,33 @@ static bool has_empty_bin(const struct packing *packing)
     return false;
 }
 
+/* A slot that displaces others needs room for those. Without it only some of the moves could be
+ * made, and the next placement might undo them. */
+static bool has_succeeded(const struct packing *packing, enum method method)
+{
+    BINS_EACH(packing, bin)
+    if (method == METHOD_GREEDY && overflow_of(packing, bin) > 0) return false;
+    return packing->placement->largest_unplaced == SLOT_COUNT;
+}
+
 /* Where sizes keep the numbers of slots from being equal, the quotas change a little with each
  * move. They are then evened out only after the loads, and only if that gains much. */
 static void pack_for_scaling(struct packing *packing, const struct bin *begun, unsigned share)
 {
-    const struct placement *placement = packing->placement;
-    place_all(packing, begun, false, true);
-    if (placement->largest_unplaced == SLOT_COUNT && are_counts_even(packing)) return;
+    struct placement *placement = packing->placement;
+    enum method method = METHOD_GREEDY;
+    place_all(packing, begun, method, true);
+    if (has_succeeded(packing, method) && are_counts_even(packing)) return;
     bool gains_much = placement->move_count > share / UNEVEN_COUNT_PART;
-    place_all(packing, begun, false, false);
+    place_all(packing, begun, method, false);
+    /* The methods differ only in the large slots. */
+    while (!has_succeeded(packing, method) && packing->large_count > 0 &&
+           method < METHOD_SEARCH_ALL)
+        place_all(packing, begun, ++method, false);
     if (placement->largest_unplaced < SLOT_COUNT)
-        place_all(packing, begun, true, false);
+        placement->missing_bytes = find_shortfall(packing, begun);
     else if (placement->move_count == 0 && (gains_much || has_empty_bin(packing)))
-        place_all(packing, begun, false, true);
+        place_all(packing, begun, method, true);
 }
 
 static void pack(struct packing *packing, uint64_t total_bytes, unsigned staying_count)
@@ -487,7 +612,7 @@ static void pack(struct packing *packing, uint64_t total_bytes, unsigned staying
     if (packing->goal == PLACE_FOR_BALANCE) fix_resting(packing);
     struct bin *begun = copy_bins(packing);
     if (packing->goal == PLACE_FOR_BALANCE)
-        place_all(packing, begun, false, false);
+        place_all(packing, begun, METHOD_GREEDY, false);
     else
         pack_for_scaling(packing, begun, packing->slot_count / staying_count);
     memory_free(begun);
@@ -520,7 +645,7 @@ struct placement *placement_create(struct census *census, enum placement_goal go
     if (staying_count > 0)
         pack(&packing, total_bytes, staying_count);
     else
-        count_moves(&packing, placement);
+        count_moves(&packing, placement, false);
     memory_free(packing.bins);
     return placement;
 }

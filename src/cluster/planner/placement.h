@@ -14,10 +14,11 @@ enum placement_goal {
 };
 
 struct placement {
-    uint16_t targets[SLOT_COUNT]; /* like the metadata's owners */
-    unsigned move_count;
+    /* Like the metadata's owners. While shards leave, it has only the moves that come first. */
+    uint16_t targets[SLOT_COUNT];
+    unsigned move_count;       /* also the later ones */
     unsigned largest_unplaced; /* of the leaving shards' slots without room; SLOT_COUNT: none */
-    uint64_t missing_bytes;    /* for those */
+    uint64_t missing_bytes;    /* all would fit if each other shard had so much more room */
 };
 
 /* Every used shard must have a primary and its loads. This sets each one's `bytes_max`. The caller

@@ -181,18 +181,19 @@ bool slots_fit(struct census *census, const struct placement *placement)
     SHARDS_EACH(census, shard)
     if (shard_stays(shard)) allowed = MAX(allowed, shard_bytes_allowed(shard));
     /* The other shards keep a tenth of their memory free (shard_bytes_allowed). */
-    uint64_t missing = (bytes > allowed ? bytes - allowed : placement->missing_bytes) / 9 * 10;
+    unsigned long long missing_mb = (placement->missing_bytes / 9 * 10 >> 20) + 1;
     if (primary->shard->pinned > 0)
         plan_wait(census, "the leaving shard of node %.40s has pinned slots", ID_OF(primary));
     else if (bytes > allowed)
         plan_wait(census,
-                  "slot %u of node %.40s would not fit: the largest other shard needs %llu "
-                  "MB more memory",
-                  slot, ID_OF(primary), (unsigned long long)(missing >> 20) + 1);
+                  "slot %u of node %.40s would not fit: the other shards each need %llu MB more "
+                  "memory",
+                  slot, ID_OF(primary), missing_mb);
     else
         plan_wait(census,
-                  "the data of node %.40s would not fit: the other shards need %llu MB more memory",
-                  ID_OF(primary), (unsigned long long)(missing >> 20) + 1);
+                  "the data of node %.40s would not fit: the other shards each need %llu MB more "
+                  "memory",
+                  ID_OF(primary), missing_mb);
     return false;
 }
 

@@ -1,10 +1,11 @@
 /* Places the slots of a backup on empty shards (restore_placement.h).
  *
- * Large slots are placed first, the largest first, each where it leaves its shard least full. The
- * small ones then level the shards out. They stay with their owner as far as they can, and move in
- * runs, so that a shard ends with few ranges. */
+ * Large slots are placed first, the largest first, each where it leaves its shard least full, or
+ * else where a search finds room for all. The small ones then level the shards out. They stay with
+ * their owner as far as they can, and move in runs, so that a shard ends with few ranges. */
 #include "tools/cluster/restore_placement.h"
 
+#include "base/bin_packing.h"
 #include "base/memory.h"
 #include "base/units.h"
 #include <stdlib.h>
@@ -87,7 +88,25 @@ static void place_on_least_full(struct placing *placing, size_t slot)
     place(placing, slot, best);
 }
 
-static void place_large(struct placing *placing, uint64_t total)
+static bool search_large(struct placing *placing, const struct ranked *large, size_t count)
+{
+    const struct placement_input *input = placing->input;
+    if (!fits(placing)) return false;
+    uint64_t *rooms = memory_alloc(input->shard_count * sizeof(*rooms));
+    for (size_t shard = 0; shard < input->shard_count; shard++)
+        rooms[shard] = input->rooms[shard] - placing->shards[shard].load;
+    struct bin_item *items = memory_alloc((count + 1) * sizeof(*items));
+    for (size_t i = 0; i < count; i++)
+        items[i] = (struct bin_item){ large[i].bytes, input->owners[large[i].index] };
+    bool is_found =
+        bin_packing_search(&(struct bin_packing){ items, count, rooms, input->shard_count });
+    for (size_t i = 0; is_found && i < count; i++) place(placing, large[i].index, items[i].bin);
+    memory_free(items);
+    memory_free(rooms);
+    return is_found;
+}
+
+static void place_large(struct placing *placing, uint64_t total, bool searches)
 {
     const struct placement_input *input = placing->input;
     uint64_t small_max =
@@ -98,7 +117,8 @@ static void place_large(struct placing *placing, uint64_t total)
         if (input->sizes[slot] > small_max && !slot_set_has(&placing->placed, slot))
             large[count++] = (struct ranked){ input->sizes[slot], slot };
     qsort(large, count, sizeof(*large), largest_first);
-    for (size_t i = 0; i < count; i++) place_on_least_full(placing, large[i].index);
+    if (!searches || !search_large(placing, large, count))
+        for (size_t i = 0; i < count; i++) place_on_least_full(placing, large[i].index);
     memory_free(large);
 }
 
@@ -148,12 +168,12 @@ static void place_small(struct placing *placing, uint64_t total)
     }
 }
 
-static bool fill_evenly(struct placing *placing)
+static bool fill_evenly(struct placing *placing, bool searches)
 {
     uint64_t total = 0;
     for (size_t slot = 0; slot < SLOT_COUNT; slot++) total += placing->input->sizes[slot];
     place_fixed(placing);
-    place_large(placing, total);
+    place_large(placing, total, searches);
     place_small(placing, total);
     return fits(placing);
 }
@@ -196,7 +216,8 @@ bool placement_find(const struct placement_input *input, uint16_t owners[SLOT_CO
     struct placing placing = { .input = input };
     placing.owners = owners;
     placing.shards = memory_alloc(input->shard_count * sizeof(*placing.shards));
-    bool is_found = fill_evenly(&placing) || follow_parts(&placing);
+    bool is_found =
+        fill_evenly(&placing, false) || follow_parts(&placing) || fill_evenly(&placing, true);
     memory_free(placing.shards);
     return is_found;
 }

@@ -17,8 +17,9 @@ struct placement_input {
 };
 
 /* Finds an owner for each slot, with which no shard has more than its room. It tries to fill the
- * shards evenly, and then the backup's own division. Each shard keeps one of its present slots,
- * since a primary that loses its last one becomes a replica. False: `owners` means nothing. */
+ * shards evenly, then the backup's own division, and then an exact search. Each shard keeps one of
+ * its present slots, since a primary that loses its last one becomes a replica. False: `owners`
+ * means nothing. */
 bool placement_find(const struct placement_input *input, uint16_t owners[SLOT_COUNT]);
 
 #endif

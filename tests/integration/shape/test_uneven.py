@@ -7,6 +7,7 @@ import threading
 import time
 
 import eirtest
+import voters
 from eirtest import wait_until
 from planner import Data, PlannerCase, exports, order, plan, slots_by_node, wait_plan
 
@@ -15,6 +16,19 @@ MIB = 2**20
 
 def used(node):
     return int(node.client().info("memory")["used_memory"])
+
+
+def count_keys(cluster):
+    """Without those that forming the cluster has written."""
+    return sum(node.call("DBSIZE") for node in cluster.nodes) - len(voters.KEYS)
+
+
+def documents(count, word_count):
+    """Of the tenant "ten". No word repeats, so the index is several times as large as they are."""
+    chance = random.Random(1)
+    return [("HSET", "d:{ten}%d" % i, "t",
+             " ".join("w%x" % chance.getrandbits(24) for _ in range(word_count)))
+            for i in range(count)]
 
 
 class Memory(PlannerCase):
@@ -42,8 +56,75 @@ class Memory(PlannerCase):
         order(asked, "SCALE", "SHARDS", 2)
         self.expect_shape(cluster, 2, 0)
         self.assertLess(max(map(used, cluster.primaries())), 32 * MIB)
-        key_count = sum(node.call("DBSIZE") for node in cluster.nodes)
-        self.assertEqual(key_count, 2400 + len(data.values))
+        self.assertEqual(count_keys(cluster), 2400 + len(data.values))
+        data.check()
+
+    def test_two_tenants_change_places_through_the_shard_that_leaves(self):
+        cluster = self.form(3, 1)
+        asked = cluster.nodes[0]
+        for slot, size in ((10, 15), (20, 10), (6000, 15), (6010, 10), (12000, 10)):
+            cluster.primary_of(slot).client().pipeline(
+                [("SET", eirtest.key_in_slot(slot, i), "v" * 4000)
+                 for i in range(size * 256)])
+        base = used(cluster.primary_of(12000)) - 10 * MIB
+        for node in cluster.nodes:
+            node.call("CONFIG", "SET", "maxmemory", (base + 33 * MIB) * 10 // 9)
+        order(asked, "SCALE", "SHARDS", 2)
+        self.expect_shape(cluster, 2, 0)
+        self.assertIs(cluster.primary_of(10), cluster.primary_of(6000))
+        self.assertEqual(count_keys(cluster), 60 * 256)
+
+    def test_only_a_user_who_may_read_all_keys_learns_whose_slot_is_hot(self):
+        cluster = self.form(2, 1)
+        asked = cluster.nodes[0]
+        cluster.primary_of(asked.call("CLUSTER", "KEYSLOT", "bob")).call(
+            "SET", "{bob}", "v" * 4 * MIB)
+        wait_plan(asked, notes=lambda notes: 'for "bob"' in str(notes))
+        for rules, may_see in (("", False), ("~app:*", False), ("%W~*", False),
+                               ("~* db=1", False), ("%R~*", True)):
+            asked.call("ACL", "SETUSER", "ops", "reset", "on", ">p", "+cluster", *rules.split())
+            with self.subTest(rules), asked.client() as client:
+                client.call("AUTH", "ops", "p")
+                reply = str(client.call("CLUSTER", "PLAN"))
+                self.assertIn("is hot", reply)
+                self.assertEqual("bob" in reply, may_see)
+
+    def test_an_index_counts_for_the_slots_that_fill_it(self):
+        """The tenant has few of the keys' bytes and of the documents, but most of the index."""
+        cluster = self.form(2, 1)
+        slot = cluster.nodes[0].call("CLUSTER", "KEYSLOT", "ten")
+        owner = cluster.primary_of(slot)
+        other, = (node for node in cluster.nodes if node is not owner)
+        neighbour = eirtest.key_in_slot(min(slots_by_node(cluster)[owner] - {slot}))
+        owner.call("FT.CREATE", "ix", "PREFIX", 1, "d:", "SCHEMA", "t", "TEXT")
+        owner.client().pipeline(
+            documents(2000, 100)
+            + [("HSET", "d:%s%d" % (neighbour, i), "t", "word") for i in range(6000)]
+            + [("SET", neighbour, "v" * 8 * MIB)])
+        self.assertEqual(owner.call("FT.SEARCH", "ix", "*", "LIMIT", 0, 0), [8000])
+        wait_plan(other, notes=lambda notes: 'for "ten"' in str(notes))
+        other.call("CONFIG", "SET", "maxmemory", used(other) + 15 * MIB,
+                   "maxmemory-policy", "allkeys-lru")
+        for node in cluster.nodes:
+            node.call("CONFIG", "SET", "cluster-rebalance", "yes")
+        owner.call("CONFIG", "SET", "maxmemory", used(owner) + 4 * MIB)
+        wait_until(lambda: other.call("DBSIZE") > 6000, 30, "a slot moves")
+        wait_plan(other, state="ok", steps=[])
+        self.assertIn(slot, slots_by_node(cluster)[owner])
+        self.assertEqual(count_keys(cluster), 8001)
+
+    def test_a_shard_that_is_still_indexing_a_new_slot_is_not_taken_for_empty(self):
+        cluster = self.form(3, 1, maxmemory=110 * MIB)
+        data, asked = Data(cluster).write(25000), cluster.nodes[0]
+        owner = cluster.primary_of(asked.call("CLUSTER", "KEYSLOT", "ten"))
+        owner.call("FT.CREATE", "ix", "PREFIX", 1, "d:", "SCHEMA", "t", "TEXT")
+        owner.client().pipeline(documents(20000, 30))
+        self.assertEqual(owner.call("FT.SEARCH", "ix", "*", "LIMIT", 0, 0), [20000])
+        order(asked, "DRAIN", owner.call("CLUSTER", "MYID"))
+        order(asked, "SCALE", "SHARDS", 2)
+        self.expect_shape(cluster, 2, 0, seconds=60)
+        self.assertEqual(owner.call("FT.SEARCH", "ix", "*", "LIMIT", 0, 0), [20000])
+        self.assertLess(max(map(used, cluster.primaries())), 100 * MIB)
         data.check()
 
 

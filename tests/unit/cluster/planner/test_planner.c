@@ -164,7 +164,7 @@ TEST(a_shape_that_would_not_fit_changes_nothing)
     model_fill(0, SLOT_COUNT, 64 << 10);
     for (unsigned i = 1; i <= 4; i++) model.facts[i].load.limit_bytes = 700 * MB;
     model_want(1, 0);
-    settle_in(SHAPE_WAITING, "would not fit: the other shards need 438 MB more");
+    settle_in(SHAPE_WAITING, "would not fit: the other shards each need 438 MB more");
     ck_assert_uint_eq(model.steps, 0);
     model_want(3, 0);
     settle_in(SHAPE_OK, "");
@@ -348,7 +348,9 @@ TEST(a_slot_that_is_too_large_or_too_busy_is_named_and_not_moved)
     ck_assert_uint_eq(slot_set_count(&plan->hot), 2);
     ck_assert_ptr_nonnull(strstr(plan->notes[0], "slot 5000 is hot"));
     ck_assert_ptr_nonnull(strstr(plan->notes[1], "slot 6000 is hot"));
-    ck_assert_ptr_nonnull(strstr(plan->notes[1], "for \"ac\\nme\""));
+    const struct slot_name *name = &plan->note_names[1];
+    ck_assert(bytes_equal(bytes_of(name->text, name->size), BYTES("ac\nme")));
+    ck_assert_uint_eq(plan->note_names[0].size, 0);
     ck_assert_uint_eq(model.moves[5000] + model.moves[6000], 0);
     plan_destroy(plan);
 }

@@ -220,6 +220,117 @@ TEST(a_shape_that_fits_is_reached_and_any_other_changes_nothing)
     ck_assert_uint_lt(reached_count, cluster_count());
 }
 
+/* The third shard is the cheapest to empty, but the others have no room to exchange two slots. */
+TEST(slots_that_fit_only_in_one_way_get_there)
+{
+    model_parse("5462 a1, 5461 a2, 5461 a3");
+    shard_count = 3;
+    static const unsigned slots[] = { 10, 20, 6000, 6010, 12000 }, sizes[] = { 31, 21, 31, 21, 21 };
+    for (unsigned i = 0; i < COUNT_OF(slots); i++)
+        model_fill(slots[i], slots[i] + 1, sizes[i] * MB);
+    for (unsigned node = 1; node <= 3; node++) model.facts[node].load.limit_bytes = 72 * MB;
+    model_want(2, 0);
+    EXPECT(settle() == SHAPE_OK);
+    ck_assert_uint_eq(model.metadata->owners[10], model.metadata->owners[6000]);
+    model.metadata->shape.rebalances = true;
+    model.steps = 0;
+    settle_for_good();
+    ck_assert_uint_eq(model.steps, 0);
+}
+
+/* A few tenants that fill `wanted` shards to the brim lie at random on one shard more. */
+static void draw_tight_cluster(unsigned wanted)
+{
+    shard_count = wanted + 1;
+    model_begin();
+    for (unsigned i = 0; i < shard_count; i++) {
+        model_add(i + 1, 'a', true, SLOT_COUNT / shard_count + (i < SLOT_COUNT % shard_count));
+        model.facts[i + 1].load.limit_bytes = 1000 * MB;
+    }
+    model_fill(0, SLOT_COUNT, below(2) * (uint64_t)wanted * 1024);
+    for (unsigned i = 0; i < wanted; i++) {
+        for (unsigned left = 870, size; left > 0; left -= size) {
+            size = left < 450 ? left : 150 + below(250);
+            unsigned slot = below(SLOT_COUNT);
+            for (unsigned tries = 0; tries < 20; tries++, slot = below(SLOT_COUNT))
+                if (bytes_of_shard(model.metadata->owners[slot]) + size * MB < 900 * MB) break;
+            model.loads[slot].size += (uint32_t)(size * MB / SLOT_SIZE_UNIT);
+        }
+    }
+    model_want(wanted, 0);
+}
+
+TEST(a_tight_fit_is_reached_by_moves_that_fit)
+{
+    unsigned missed_count = 0;
+    for (seed = 1; seed <= cluster_count(); seed++) {
+        prng_init(&prng, seed);
+        draw_tight_cluster(2 + below(3));
+        bool is_reached = settle() == SHAPE_OK;
+        EXPECT(is_reached || model.steps == 0);
+        missed_count += !is_reached;
+        model.metadata->shape.rebalances = true;
+        if (is_reached) settle_for_good();
+    }
+    if (unit_argument(1) != NULL) printf("tight fits: %u are missed\n", missed_count);
+    ck_assert_uint_le(missed_count, cluster_count() / 20);
+}
+
+/* Returns 0 if the plan asks for no memory. */
+static uint64_t missing_bytes(void)
+{
+    struct plan *plan = model_plan();
+    const char *figure = strstr(plan->reason, "need ");
+    uint64_t bytes = figure != NULL ? strtoull(figure + strlen("need "), NULL, 10) * MB : 0;
+    plan_destroy(plan);
+    return bytes;
+}
+
+static void raise_limits(uint64_t bytes)
+{
+    for (unsigned node = 1; node <= shard_count; node++)
+        model.facts[node].load.limit_bytes += bytes;
+}
+
+/* 120 MB are nine tenths of twice 66.7 MB. */
+TEST(full_caches_are_told_what_their_limits_lack)
+{
+    model_parse("5462 a1, 5461 a2, 5461 a3");
+    shard_count = 3;
+    model_fill(0, SLOT_COUNT, 120 * MB / SLOT_COUNT);
+    for (unsigned node = 1; node <= 3; node++) model.facts[node].load.limit_bytes = 40 * MB;
+    model_want(2, 0);
+    ck_assert_uint_eq(missing_bytes(), 27 * MB);
+    raise_limits(27 * MB);
+    EXPECT(settle() == SHAPE_OK);
+}
+
+TEST(the_memory_that_a_plan_asks_for_is_enough)
+{
+    unsigned asked_count = 0;
+    for (seed = 1; seed <= cluster_count(); seed++) {
+        prng_init(&prng, seed);
+        shard_count = 2 + below(SHARDS_MAX - 1);
+        draw_cluster(shard_count, 70, 110);
+        model_want(shard_count - 1 - below(shard_count / 2), 0);
+        uint64_t bytes = missing_bytes();
+        asked_count += bytes > 0;
+        raise_limits(bytes);
+        EXPECT(settle() == SHAPE_OK);
+    }
+    ck_assert_uint_gt(asked_count, cluster_count() / 2);
+}
+
+TEST_LOOP(a_slot_is_too_busy_only_on_a_busy_shard, 0, 2)
+{
+    model_parse("5462 a1, 5461 a2, 5461 a3");
+    model.loads[10].cpu_us_per_s = 150000;
+    model.loads[20].cpu_us_per_s = _i ? 60000 : 40000;
+    struct plan *plan = model_plan();
+    ck_assert_uint_eq(slot_set_count(&plan->hot), _i);
+    plan_destroy(plan);
+}
+
 /* No placement at the level moves less than what the shards have above it. */
 TEST(a_new_shard_costs_few_bytes)
 {

@@ -88,13 +88,13 @@ TEST(a_fixed_slot_stays)
 }
 
 /* Largest first gives 3 + 2 + 2 and 3 + 2. */
-TEST(the_division_of_the_backup_fits_where_largest_first_does_not)
+TEST(a_search_finds_the_fit_that_largest_first_misses)
 {
     begin(2, 6000, 0);
     for (size_t slot = 1; slot <= 5; slot++) sizes[slot] = slot <= 2 ? 3000 : 2000;
-    ck_assert(!placement_find(&input, owners));
-    for (size_t slot = 0; slot < SLOT_COUNT; slot++) parts[slot] = slot > 2;
     expect_fit();
+    rooms[0]--;
+    ck_assert(!placement_find(&input, owners));
 }
 
 /* The rooms are those of machines that held the backup, in another order. */
