@@ -17,6 +17,8 @@
 #define BEGIN_PERCENT 6
 #define GO_ON_PERCENT 2
 /* A shard's margin is a hundredth of its bytes at the level, but at least a small slot, or this. */
+#define MARGIN_BYTES_MIN ((uint64_t)16 << 10)
+/* An estimate may swing by so much, however small the shard is. */
 #define NOISE_BYTES ((uint64_t)128 << 10)
 /* A slot is large if it has more than this part of a mean shard, and so many times a mean slot. */
 #define LARGE_PART  256
@@ -189,9 +191,10 @@ static void set_limits(struct packing *packing, double level)
     {
         if (!bin->stays) continue;
         uint64_t even = (uint64_t)MIN(level * (double)bin->capacity, (double)LOAD_BYTES_MAX);
-        uint64_t margin = MAX(even / 100, MAX(packing->small_bytes_max, NOISE_BYTES));
+        uint64_t margin = MAX(even / 100, MAX(packing->small_bytes_max, MARGIN_BYTES_MIN));
         uint64_t most = MAX(bin->room_bytes, bin->bytes), keep = even + 2 * margin;
-        uint64_t rest = keep + NOISE_BYTES + even / 100 * (goes_on ? GO_ON_PERCENT : BEGIN_PERCENT);
+        uint64_t rest =
+            keep + MAX(even / 100 * (goes_on ? GO_ON_PERCENT : BEGIN_PERCENT), NOISE_BYTES);
         bin->open_bytes = even + margin;
         bin->fill_bytes = MIN(keep, bin->room_bytes);
         bin->keep_bytes = MIN(keep, most);
