@@ -118,6 +118,44 @@ static void print_proxy(const struct node *node, struct info_sink *sink)
     info_add(sink, rows, node->config->standalone.proxy_port != 0 ? COUNT_OF(rows) : 1);
 }
 
+static void print_returned_reads(const struct read_counts *reads, struct info_sink *sink)
+{
+    struct info_row rows[READ_RETURN_COUNT - 1];
+    for (enum read_return reason = RETURN_NONE + 1; reason < READ_RETURN_COUNT; reason++)
+        rows[reason - 1] = (struct info_row){
+            read_return_row(reason).name, INT(reads->returned[reason]),
+            .label = { "reason", read_return_row(reason).name },
+            COUNTER("eir_replica_reads_returned_total",
+                    "Reads that this replica has sent back, so that its primary runs them")
+        };
+    info_add_line(sink, "eir_replica_reads_returned", "", rows, COUNT_OF(rows));
+}
+
+static void print_replica_reads(const struct node *node, struct info_sink *sink)
+{
+    if (!config_has_slots(node->config)) return;
+    const struct read_counts *reads = &node->traffic.replica_reads;
+    const struct info_row rows[] = {
+        { "eir_replica_reads_sent", INT(reads->sent),
+          COUNTER("eir_replica_reads_sent_total",
+                  "Reads of keys and parts of queries that this node has sent to replicas") },
+        { "eir_replica_reads_repeated", INT(reads->repeated),
+          COUNTER("eir_replica_reads_repeated_total",
+                  "Those of them that it then had to send to the primary") },
+        { "eir_replica_reads_served", INT(reads->keys_served),
+          COUNTER("eir_replica_reads_served_total",
+                  "Reads of keys that this replica has run for proxy-port") },
+        { "eir_replica_queries_served", INT(reads->queries_served),
+          COUNTER("eir_replica_queries_served_total",
+                  "Parts of queries that this replica has answered") },
+        { "eir_replica_read_confirmations", INT(reads->confirmations),
+          COUNTER("eir_replica_read_confirmations_total",
+                  "Times that this primary has confirmed to replicas that they are current") },
+    };
+    info_add(sink, rows, COUNT_OF(rows));
+    print_returned_reads(reads, sink);
+}
+
 void info_clients(struct node *node, struct info_sink *sink)
 {
     const struct engine_counters *counters = engine_counters(node->engine);
@@ -161,6 +199,7 @@ void info_clients(struct node *node, struct info_sink *sink)
     info_waits(node, sink);
     print_relay(node, sink);
     print_proxy(node, sink);
+    print_replica_reads(node, sink);
 }
 
 /* ---- Persistence -------------------------------------------------------------------------- */

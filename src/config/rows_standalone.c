@@ -3,6 +3,13 @@
 
 #define SENTINEL_NAME_SIZE_MAX 128
 
+static const struct config_word replica_reads_words[] = {
+    { "no", CONFIG_READS_NO },
+    { "queries", CONFIG_READS_QUERIES },
+    { "all", CONFIG_READS_ALL },
+    { NULL, 0 },
+};
+
 /* A Sentinel name has no spaces or commas, because events separate their words by spaces, and INFO
  * its fields by commas. */
 static const char *check_sentinel_name(struct bytes text)
@@ -55,6 +62,13 @@ static const struct config_row rows[] = {
       .text = "Milliseconds for which a request on proxy-port waits for a primary.",
       .more = "It then gets LOADING or MASTERDOWN, and has not run. Later requests for that "
               "primary do not wait. A search across shards waits as long, on any port." },
+    { .name = "replica-reads", .kind = &config_enum, CONFIG_FIELD(standalone.replica_reads),
+      .preset = "queries", .words = replica_reads_words, .flags = CONFIG_OURS,
+      .area = CONFIG_AREA_CLUSTER,
+      .text = "Which reads of this node's clients may run on replicas: none, search queries, or "
+              "also reads of keys on proxy-port.",
+      .more = "Answers stay as fresh as the primary's, because a replica first confirms with it "
+              "that it is current. READONLY on proxy-port means all. See docs/scale-reads.md." },
     { .name = "primary-port", .kind = &config_int, CONFIG_FIELD(standalone.primary_port),
       .preset = "0", .max = 65535, .flags = CONFIG_OURS, .area = CONFIG_AREA_LISTEN,
       .text = "TCP port that leads to the primary on every node; 0 disables it.",

@@ -6,6 +6,8 @@
 
 enum config_client_mode { CONFIG_CLIENTS_CLUSTER, CONFIG_CLIENTS_STANDALONE };
 
+enum config_replica_reads { CONFIG_READS_NO, CONFIG_READS_QUERIES, CONFIG_READS_ALL };
+
 /* The value of an option of the form HOST:PORT. */
 struct config_address {
     char host[256]; /* a host name or IP address; an IPv6 address is stored without brackets */
@@ -20,6 +22,7 @@ struct config_standalone {
     struct config_address proxy_announce;
     struct database_set proxy_split_databases;
     int64_t proxy_timeout_ms;
+    enum config_replica_reads replica_reads;
     int64_t sentinel_port;
     char *sentinel_name;
     struct config_secret sentinel_password; /* the password of sentinel-port; empty: none */

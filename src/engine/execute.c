@@ -392,9 +392,10 @@ enum executed engine_run_request(struct engine *engine, struct session *session,
     /* Rights come first: who lacks them waits for nothing, and no key is evicted for it. */
     struct acl_verdict permissions = { ACL_ALLOWED, 0 };
     if (session->flags & SESSION_RESTRICTED && is_sound) permissions = acl_check_call(&call);
+    enum offer offer = OFFER_DECLINED;
     if (session->intercept.by != NULL) {
-        enum offer offer =
-            session->intercept.by->offer(&call, is_sound && !permissions.reason, &refusal);
+        offer = session->intercept.by->offer(&call, is_sound && !permissions.reason, &refusal);
+        if (offer == OFFER_CONFIRMED) engine->access.wall_ms = call.wall_ms;
         if (offer == OFFER_WAITS) return MUST_WAIT;
         if (offer == OFFER_TAKEN) return leave_to_interceptor(engine, session);
         is_checked = offer == OFFER_DECLINED;
@@ -422,6 +423,7 @@ enum executed engine_run_request(struct engine *engine, struct session *session,
     else
         run_permitted(engine, &call);
 
+    if (offer == OFFER_CONFIRMED) engine->access.wall_ms = engine->clock.wall_ms;
     if (session->flags & SESSION_ASKING) end_asking(session, &call);
     if (session->flags & SESSION_CACHING) end_caching(session, item->entry);
     if (session_reply_may_wait(session) && outer == NULL &&

@@ -8,6 +8,16 @@ void session_await_proxy(struct engine *engine, struct session *session)
     session_block(engine, session, BLOCK_PROXY, TIME_NEVER, NULL);
 }
 
+void session_await_read_index(struct engine *engine, struct session *session, time_ms deadline_ms)
+{
+    session_block(engine, session, BLOCK_READ, deadline_ms, NULL);
+}
+
+size_t call_request_size(const struct call *call)
+{
+    return call->engine->request_bytes;
+}
+
 void session_note_remote_watch(struct engine *engine, struct session *session)
 {
     session->flags |= SESSION_KNOWS_MULTI;

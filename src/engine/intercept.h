@@ -12,6 +12,8 @@ enum offer {
     /* The request runs whatever the node's state is, unless the interceptor has put an error in
      * `refusal`. */
     OFFER_UNCHECKED,
+    /* The same for a read, which judges expiry by the `wall_ms` that was put in its call. */
+    OFFER_CONFIRMED,
     OFFER_TAKEN, /* the interceptor has taken over the request, and will reply to it */
     OFFER_WAITS, /* the session is blocked, and the request will be offered again */
 };
@@ -44,6 +46,10 @@ struct interceptor {
 
 /* Blocks the session for the proxy: its next request stays unparsed until session_unblock. */
 void session_await_proxy(struct engine *engine, struct session *session);
+/* The same for a read at a replica, at most until `deadline_ms`. */
+void session_await_read_index(struct engine *engine, struct session *session, time_ms deadline_ms);
+/* The bytes of its session's input that the offered request takes; 0 in a later slice. */
+size_t call_request_size(const struct call *call);
 /* Counts a key that another node watches for the session, until UNWATCH or the end of a
  * transaction. */
 void session_note_remote_watch(struct engine *engine, struct session *session);

@@ -107,6 +107,7 @@ struct permit {
     const char *not_serving; /* NULL, or the whole error that refuses every command with keys:
                                 forming, or data of the lineage is missing */
     bool is_sharded; /* another shard has slots, or one is moving there key by key */
+    bool spreads_queries; /* replica-reads is not `no` */
     bool is_cluster_down;
     bool reads_while_down;            /* cluster-allow-reads-when-down */
     bool shard_pubsub_while_down;     /* cluster-allow-pubsubshard-when-down */

@@ -360,8 +360,13 @@ bool call_spans_shards(const struct call *call)
     if (!(call->entry->flags & CMD_NAMES_INDEX) || session->kind != SESSION_CLIENT) return false;
     if (session->flags & (SESSION_EXECUTING | SESSION_MULTI)) return false;
     if (session->intercept.origin == ORIGIN_PROXY_PORT) return true;
-    return call->engine->permit.is_sharded &&
-           !keyspace_is_pinned(call->keyspace, (uint32_t)session->db);
+    const struct permit *permit = &call->engine->permit;
+    bool is_pinned = keyspace_is_pinned(call->keyspace, (uint32_t)session->db);
+    if (permit->is_sharded && !is_pinned) return true;
+    /* A replica of the index's one shard coordinates, so that any copy can answer. */
+    uint32_t slot = is_pinned ? pinned_slot((uint32_t)session->db) : 0;
+    return permit->is_cluster && permit->spreads_queries && permit->verdicts[slot] == SLOT_SHARD &&
+           !(call->entry->flags & CMD_WRITE) && session->intercept.origin == ORIGIN_DIRECT;
 }
 
 /* Returns the slot that stands for the index that a client's request names, or -1. It sends the
@@ -565,14 +570,24 @@ bool refusal_of_subscriber(const struct call *call, struct refusal *refusal)
     return true;
 }
 
+static bool is_in_order(const struct engine *engine)
+{
+    const struct permit *permit = &engine->permit;
+    return !permit->is_loading && !permit->is_stale && permit->not_serving == NULL &&
+           !permit->is_cluster_down && permit->not_admitting == NULL &&
+           permit->lacks_slots == NULL && !restore_mark_is_closed(&permit->restore_mark) &&
+           !coroutine_is_unfinished(&engine->runner.coroutine);
+}
+
+bool engine_takes_reads(const struct engine *engine)
+{
+    return is_in_order(engine) && waits_find(engine, CMD_READ) == WAIT_NONE;
+}
+
 uint32_t refusal_stops(const struct engine *engine)
 {
     const struct permit *permit = &engine->permit;
-    bool is_in_order = !permit->is_loading && !permit->is_stale && permit->not_serving == NULL &&
-                       !permit->is_cluster_down && permit->not_admitting == NULL &&
-                       permit->lacks_slots == NULL &&
-                       !restore_mark_is_closed(&permit->restore_mark);
-    if (!is_in_order || coroutine_is_unfinished(&engine->runner.coroutine)) return STOPS_ALL;
+    if (!is_in_order(engine)) return STOPS_ALL;
     uint32_t stops = engine->waits.mask;
     if (permit->misconf != NULL) stops |= CMD_WRITE | CMD_IN_MISCONF;
     if (permit->is_replica || permit->lacks_replicas || permit->has_closed_databases)

@@ -40,6 +40,8 @@ bool refusal_serves(struct engine *engine, const struct call *call, const struct
  * with none of them is checked only for its slot. The slow path and the fast path both use this
  * mask, so they cannot disagree: a condition that is missing here has no effect on either. */
 uint32_t refusal_stops(const struct engine *engine);
+/* Whether the server's state lets a read run now, apart from its slot and the lease. */
+bool engine_takes_reads(const struct engine *engine);
 /* For a client blocked on keys of this slot: the error or redirect, if it may no longer wait
  * here. */
 void refusal_of_waiting(struct engine *engine, const struct session *session, uint32_t flags,

@@ -65,6 +65,7 @@ bool session_has_requests(const struct session *session)
     case BLOCK_LAST:
     case BLOCK_SCRIPT:
     case BLOCK_PROXY:
+    case BLOCK_READ:
     case BLOCK_HOST: return true;
     }
     ensure_unreachable();
@@ -104,6 +105,7 @@ const char *session_user_name(const struct session *session)
 static const uint8_t wait_of_block[] = {
     [BLOCK_LAST] = WAIT_END_OF_TURN,
     [BLOCK_PROXY] = WAIT_PROXY,
+    [BLOCK_READ] = WAIT_READ_INDEX,
     [BLOCK_KEYS] = WAIT_KEYS,
     [BLOCK_WAIT] = WAIT_ACKS,
     [BLOCK_HOST] = WAIT_DEFERRED_REPLY,

@@ -99,6 +99,7 @@ enum block_reason {
     BLOCK_LAST,   /* the same, until the turn ends: CMD_LAST */
     BLOCK_SCRIPT, /* the same, until scripts let it; or its own is suspended (coroutine.h) */
     BLOCK_PROXY,  /* the same, until other nodes have answered: intercept.h */
+    BLOCK_READ,   /* the same, until the primary has */
     BLOCK_KEYS,   /* BLPOP and its family */
     BLOCK_WAIT,   /* WAIT, WAITAOF */
     BLOCK_HOST,   /* a row of the folders above answers later */

@@ -65,6 +65,12 @@ bool follower_is_fed(const struct follower *follower)
     return is_interleaved(follower) && !follower->is_rdb_only;
 }
 
+bool follower_has_whole_stream(const struct primary *primary, const struct follower *follower)
+{
+    return follower_is_fed(follower) && follower->catch_up.queue == NULL &&
+           follower->cursor.offset == backlog_lineage(primary->backlog)->offset;
+}
+
 bool follower_is_older(const struct follower *follower)
 {
     ensure(follower->magic == FOLLOWER_MAGIC);

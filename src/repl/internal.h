@@ -113,6 +113,7 @@ struct follower {
     bool has_aof;
     time_ms acked_ms;       /* when it last acknowledged, or came online; -1: never */
     time_ms since_ms;       /* waits since */
+    uint64_t read_question; /* the one that awaits its answer (read_index.h); 0: none */
 
     /* a compressed stream: chosen once, since a connection cannot change its form */
     struct sink *packer; /* owned; NULL: the stream goes out as it is */
@@ -162,6 +163,7 @@ struct primary {
     uint64_t jobs_so_far;
     int64_t flushed_offset; /* where the stream ended at the last PRIMARY_FLUSH */
     bool wants_acks;
+    bool has_read_questions;
     bool owes_epoch; /* a replica has come since the epoch was last written */
     bool knew_old_replica;
     struct resync older_pause; /* see older_replicas.c */
@@ -208,6 +210,8 @@ bool follower_is_older(const struct follower *follower);
 bool follower_is_blocked(const struct primary *primary, const struct follower *follower);
 /* May have the stream now. */
 bool follower_is_fed(const struct follower *follower);
+/* It has been handed all of the stream, so uncounted bytes may follow. */
+bool follower_has_whole_stream(const struct primary *primary, const struct follower *follower);
 /* Bytes that we keep because it has not taken them, except those that wait on a working disk. */
 uint64_t follower_pending(const struct primary *primary, const struct follower *follower);
 /* Nobody wants its snapshot any more, if it has one. */

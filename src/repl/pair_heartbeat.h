@@ -13,8 +13,8 @@
 #define PAIR_HEARTBEAT_WORD     "eir-heartbeat"
 #define PAIR_HEARTBEAT_TEXT_MAX 189 /* nine numbers of up to 20 digits, each with a separator */
 #define PAIR_TIME_MAX           (INT64_MAX / 4) /* so that no sum of a few times overflows */
-/* An active primary writes `PING eir-slots:DIGEST` before its first write under other slots. This
- * record is a part of the stream, so that a standby also meets it when it catches up later. */
+/* A primary writes `PING eir-slots:DIGEST` before its first write under other slots. This record is
+ * a part of the stream, so that a standby also meets it when it catches up later. */
 #define STREAM_SLOTS_PREFIX "eir-slots:"
 #define PAIR_SLOTS_MOVING   0 /* the digest of the slots while one is open or being imported */
 #define PAIR_LOSS_UNDATED   1 /* stands for the time of a loss whose record has none */

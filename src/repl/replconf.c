@@ -5,6 +5,7 @@
 #include "base/ensure.h"
 #include "base/number.h"
 #include "repl/internal.h"
+#include "repl/read_index.h"
 
 #include <stdio.h>
 
@@ -285,6 +286,11 @@ static void replconf_of_replica(struct replconf *conf, size_t argc, const struct
         if (bytes_is_word(argv[1], "getack")) return;
         if (bytes_is_word(argv[1], "ack")) {
             replconf_ack(conf->primary, follower, argc, argv, conf->now_ms, conf->effects);
+            return;
+        }
+        if (bytes_is_word(argv[1], READ_INDEX_WORD) &&
+            number_parse_unsigned(argv[2], &follower->read_question)) {
+            conf->primary->has_read_questions = true;
             return;
         }
     }

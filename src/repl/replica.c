@@ -113,6 +113,7 @@ static void forget_link(struct replica *replica, time_ms now_ms, struct repl_eff
     replica->was_connected = false;
     replica->link = 0;
     replica->output = NULL;
+    read_index_end_link(&replica->stream.read_index);
     unpacker_destroy(replica->unpacker);
     replica->unpacker = NULL;
     replica->awaited = 0;
@@ -335,6 +336,26 @@ static void say_ack(struct replica *replica, struct repl_effects *effects)
         words[count++] = BYTES("always");
     }
     say(replica, count, words, effects);
+}
+
+const struct read_index *replica_read_index(const struct replica *replica)
+{
+    return &replica->stream.read_index;
+}
+
+bool replica_has_stream(const struct replica *replica)
+{
+    return replica->state == REPLICA_CONNECTED && replica->output != NULL && !replica->is_draining;
+}
+
+void replica_ask_read_index(struct replica *replica, struct repl_effects *effects)
+{
+    struct read_index *index = &replica->stream.read_index;
+    ensure(replica_has_stream(replica) && read_index_is_answered(index));
+    char number[NUMBER_TEXT_MAX];
+    struct bytes words[] = { BYTES("REPLCONF"), BYTES(READ_INDEX_WORD),
+                             bytes_of(number, number_print_unsigned(++index->question, number)) };
+    say(replica, COUNT_OF(words), words, effects);
 }
 
 /* ---- the stream ---- */

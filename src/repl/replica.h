@@ -22,6 +22,7 @@
 #include "base/pauses.h"
 #include "repl/backlog.h"
 #include "repl/effects.h"
+#include "repl/read_index.h"
 #include "resp/run.h"
 
 /* Set in the numbers of links that this core asks for, so that no number of an accepted connection
@@ -150,6 +151,12 @@ void replica_refuse(struct replica *replica, struct bytes name);
 
 /* What our own append log has on disk, said with each ACK (FACK); -1: no append log. */
 void replica_set_durable(struct replica *replica, int64_t offset);
+
+/* Whether the link is up and brings the stream, and the primary is not taken for dead. */
+bool replica_has_stream(const struct replica *replica);
+/* Needs that, and the answer to the last question. The primary must be Eir, from 0.7 on. */
+void replica_ask_read_index(struct replica *replica, struct repl_effects *effects);
+const struct read_index *replica_read_index(const struct replica *replica); /* borrowed */
 
 /* ---- what others ask ---- */
 

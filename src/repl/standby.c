@@ -36,11 +36,9 @@ void primary_send_heartbeat(struct primary *primary, const struct pair_heartbeat
     resp_write_command(&command, COUNT_OF(words), words);
     LIST_EACH(&primary->followers, struct follower, follower, in_followers)
     {
-        if (!(follower->capabilities & CAPABILITY_HEARTBEATS) || !follower_is_fed(follower))
-            continue;
+        if (!(follower->capabilities & CAPABILITY_HEARTBEATS)) continue;
         if (!is_for_replicas && !follower_is_standby(follower)) continue;
-        if (follower->cursor.offset != backlog_lineage(primary->backlog)->offset) continue;
-        if (follower->catch_up.queue != NULL) continue;
+        if (!follower_has_whole_stream(primary, follower)) continue;
         follower_write_uncounted(follower, buffer_bytes(&command));
         repl_effect_link(effects, REPL_SEND, follower->link);
     }

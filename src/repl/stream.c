@@ -132,14 +132,25 @@ static bool is_heartbeat(const struct request *request)
            bytes_equal(request->argv[1], BYTES(PAIR_HEARTBEAT_WORD));
 }
 
-/* Offsets do not count a heartbeat. It does not describe data that have skipped a write. */
-static void pass_heartbeat(struct stream *stream)
+static bool is_read_answer(const struct request *request)
+{
+    return request->argc == READ_ANSWER_WORDS &&
+           bytes_equal(request->argv[1], BYTES(READ_INDEX_WORD));
+}
+
+static void pass_uncounted(struct stream *stream)
 {
     ensure(stream->start == stream->at);
-    struct pair_heartbeat heartbeat = pair_heartbeat_parse(stream->request.argv[2]);
-    if (!backlog_has_diverged(stream->backlog)) backlog_set_heartbeat(stream->backlog, &heartbeat);
     stream->start = stream->at += stream->request.consumed;
     stream->has_item = false;
+}
+
+/* A heartbeat does not describe data that have skipped a write. */
+static void pass_heartbeat(struct stream *stream)
+{
+    struct pair_heartbeat heartbeat = pair_heartbeat_parse(stream->request.argv[2]);
+    if (!backlog_has_diverged(stream->backlog)) backlog_set_heartbeat(stream->backlog, &heartbeat);
+    pass_uncounted(stream);
 }
 
 void stream_done(struct stream *stream)
@@ -242,6 +253,8 @@ static enum stream_item take_own(struct stream *stream, bool *is_own)
         if (!*is_own) return STREAM_COMMAND;
         if (names_other_slots(stream)) return STREAM_OTHER_SLOTS;
         if (request->argc == 2) take_epoch(stream, request->argv[1]);
+        if (request->argc == 2 && bytes_starts_with(request->argv[1], BYTES(STREAM_SLOTS_PREFIX)))
+            stream->read_index.void_count++;
         bool is_end = request->argc == 2 && bytes_equal(request->argv[1], BYTES(STREAM_REDIS_END));
         stream_done(stream);
         if (is_end) backlog_end_redis(stream->backlog);
@@ -262,6 +275,12 @@ static enum stream_item take_own(struct stream *stream, bool *is_own)
     }
     if (bytes_is_word(name, "replconf")) {
         if (request->argc >= 2 && bytes_is_word(request->argv[1], "getack")) return STREAM_GETACK;
+        if (is_read_answer(request)) {
+            if (stream->is_in_transaction) return STREAM_BROKEN;
+            read_index_take(&stream->read_index, request->argv);
+            pass_uncounted(stream);
+            return STREAM_NONE;
+        }
         if (names_other_slots(stream)) return STREAM_OTHER_SLOTS;
         if (is_heartbeat(request))
             return stream->is_in_transaction ? STREAM_BROKEN : STREAM_HEARTBEAT;

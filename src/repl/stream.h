@@ -11,6 +11,7 @@
 
 #include "base/database_set.h"
 #include "repl/backlog.h"
+#include "repl/read_index.h"
 #include "resp/request.h"
 #include "resp/run.h"
 
@@ -31,6 +32,7 @@ struct stream {
     bool is_foreign;   /* it comes from outside this node's cluster, so its epochs are not ours */
     /* On a standby's primary, the digest of its slots: the stream must name no others. Else 0. */
     uint64_t slots;
+    struct read_index read_index;
     bool is_in_transaction;
     bool has_item;  /* `request` holds the command at `at` */
     size_t scan_at; /* looking for EXEC: behind the last whole command */

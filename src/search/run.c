@@ -32,6 +32,7 @@ struct search_run {
     struct search_request *request; /* owned */
     const uint8_t *slots;           /* borrowed */
     bool is_counted;                /* as a query */
+    time_ms fixed_wall_ms;          /* see search_run_fix_clock; 0: none */
     bool awaits_backfill, cannot_wait;
     struct list_link waiting_link; /* in the entry's list, while it waits for stale keys */
     bool has_begun;
@@ -182,6 +183,11 @@ struct search_run *search_run_create(struct search_catalog *catalog, struct cata
     entry->query_count += run->is_counted;
     catalog->query_count += run->is_counted;
     return run;
+}
+
+void search_run_fix_clock(struct search_run *run, time_ms wall_ms)
+{
+    run->fixed_wall_ms = wall_ms;
 }
 
 void search_run_forbid_waits(struct search_run *run)
@@ -342,6 +348,7 @@ static void begin(struct search_run *run, time_ms wall_ms)
     run->has_begun = true;
     run->attempt++;
     if (run->request == NULL) return;
+    if (run->fixed_wall_ms != 0) wall_ms = run->fixed_wall_ms;
     run->scope = (struct search_scope){ catalog->keyspace, entry->db, wall_ms, run->slots };
     if (reads_keys(run)) {
         moment_open(&run->moment, &entry->derived->old_values);

@@ -19,6 +19,8 @@ void search_run_destroy(struct search_run *run); /* at any time; NULL is allowed
 /* For a run in a transaction or script, before its first step. It waits for no other run, and its
  * moment is no other's. */
 void search_run_forbid_waits(struct search_run *run);
+/* The run judges expiry by this time, whenever it takes its moment. */
+void search_run_fix_clock(struct search_run *run, time_ms wall_ms);
 /* Both may be called before the first step. The first makes a run with a request list the tags of
  * a field, in place of its scan. The second has the steps measured, and borrows the profile. */
 void search_run_list_tags(struct search_run *run, uint32_t field);

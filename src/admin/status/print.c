@@ -160,6 +160,9 @@ static void print_stats(struct json *json, const struct status_node *node)
     json_boolean(json, "loading", stats->is_loading);
     json_integer(json, "synced_keys", (int64_t)stats->synced_key_count);
     print_optional(json, "problem", stats->problem);
+    json_integer(json, "reads_served_per_s", (int64_t)stats->reads.served_per_s);
+    json_integer(json, "reads_returned_per_s", (int64_t)stats->reads.returned_per_s);
+    print_optional(json, "why_returned", stats->reads.why_returned);
     print_details(json, stats);
     print_standby_link(json, stats);
     json_open(json, "moves", '[');

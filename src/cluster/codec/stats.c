@@ -9,6 +9,7 @@
  *           | n 4 | events, as in node/core/events_codec.h | page port 2, unless 0 and last |
  *           | standby, or nothing | indexes, or nothing |
  *   indexes | ff | n 4 | shares, as in index_format/share.h |
+ *   reads   | fd | served 8 | returned 8 | n 4 | why |
  *   standby | state 1 | has age 1 | age 8 | n 4 | obstacle | n 4 | contact error |
  *   replica | id 40 | lag 8 | age 4 |
  *   move    | target 40 | phase 1 | copied 8 | total 8 | slots 2 | n 4 | n x (first 2, last 2) |
@@ -31,6 +32,8 @@
 #define COUNT_MAX ((uint64_t)1 << 53)
 /* The indexes begin with a byte that no state of a standby has. */
 #define INDEXES_MARK 0xff
+/* So do the reads, which come last. There are none in a cluster with a node of 0.6. */
+#define READS_MARK 0xfd
 /* No amount begins with this byte. */
 #define USAGE_MARK 0xfe
 
@@ -103,6 +106,14 @@ static void put_standby(struct buffer *into, const struct standby_stats *standby
     put_text(into, bytes_text(standby->contact_error));
 }
 
+static void put_reads(struct buffer *into, const struct read_stats *reads)
+{
+    put_number(into, READS_MARK, 1);
+    put_amount(into, reads->served_per_s);
+    put_amount(into, reads->returned_per_s);
+    put_text(into, bytes_text(reads->why_returned));
+}
+
 void stats_write_answer(const struct node_stats *stats, struct bytes events, struct buffer *into)
 {
     struct buffer body = { 0 };
@@ -127,11 +138,13 @@ void stats_write_answer(const struct node_stats *stats, struct bytes events, str
     for (unsigned i = 0; i < stats->move_count; i++) put_move(&body, &stats->moves[i]);
     put_details(&body, &stats->details);
     put_text(&body, events);
-    if (stats->details.page_port != 0 || stats->has_standby || stats->indexes.size > 0)
+    bool has_reads = stats->reads.served_per_s > 0 || stats->reads.returned_per_s > 0;
+    if (stats->details.page_port != 0 || stats->has_standby || stats->indexes.size > 0 || has_reads)
         put_number(&body, stats->details.page_port, 2);
     if (stats->has_standby) put_standby(&body, &stats->standby);
     if (stats->indexes.size > 0) put_number(&body, INDEXES_MARK, 1);
     if (stats->indexes.size > 0) put_text(&body, stats->indexes);
+    if (has_reads) put_reads(&body, &stats->reads);
     put_header(into, body.size);
     buffer_append(into, buffer_bytes(&body));
     buffer_fini(&body);
@@ -221,6 +234,20 @@ static struct bytes take_opaque(struct cursor *cursor)
     return text;
 }
 
+static bool is_at(const struct cursor *cursor, uint8_t mark)
+{
+    return cursor->left.size > 0 && (uint8_t)cursor->left.data[0] == mark;
+}
+
+static void take_reads(struct cursor *cursor, struct read_stats *reads)
+{
+    (void)take(cursor, 1);
+    reads->served_per_s = take_amount(cursor);
+    reads->returned_per_s = take_amount(cursor);
+    take_text(cursor, reads->why_returned, sizeof(reads->why_returned));
+    if (reads->served_per_s == 0 && reads->returned_per_s == 0) cursor->failed = true;
+}
+
 enum err stats_read_answer(struct bytes message, struct node_stats *stats, struct bytes *events)
 {
     struct cursor cursor = { .left = message };
@@ -251,13 +278,15 @@ enum err stats_read_answer(struct bytes message, struct node_stats *stats, struc
         stats->details.page_port = (uint16_t)take_number(&cursor, 2);
         if (stats->details.page_port == 0 && cursor.left.size == 0) return ERR_MALFORMED;
     }
-    stats->has_standby = cursor.left.size > 0 && (uint8_t)cursor.left.data[0] != INDEXES_MARK;
+    stats->has_standby =
+        cursor.left.size > 0 && !is_at(&cursor, INDEXES_MARK) && !is_at(&cursor, READS_MARK);
     if (stats->has_standby) take_standby(&cursor, &stats->standby);
-    if (cursor.left.size > 0) {
-        if (take_number(&cursor, 1) != INDEXES_MARK) return ERR_MALFORMED;
+    if (is_at(&cursor, INDEXES_MARK)) {
+        (void)take(&cursor, 1);
         stats->indexes = take_opaque(&cursor);
         if (stats->indexes.size == 0) return ERR_MALFORMED;
     }
+    if (is_at(&cursor, READS_MARK)) take_reads(&cursor, &stats->reads);
     return cursor_end(&cursor);
 }
 

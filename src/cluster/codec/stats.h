@@ -79,6 +79,12 @@ struct stats_question {
     uint64_t known_event_id;
 };
 
+/* The reads that other nodes forward to a replica. */
+struct read_stats {
+    uint64_t served_per_s, returned_per_s;
+    char why_returned[STATS_TEXT_MAX];
+};
+
 struct node_stats {
     uint64_t used_bytes;
     uint64_t maxmemory_bytes; /* the node's maxmemory; 0: no limit */
@@ -97,6 +103,7 @@ struct node_stats {
     struct node_details details;
     bool has_standby;
     struct standby_stats standby;
+    struct read_stats reads;
     /* A list of shares (index_format/share.h). It is borrowed, and after a read it points into
      * the message. */
     struct bytes indexes;

@@ -86,6 +86,10 @@ static const struct wait_row rows[WAIT_REASON_COUNT] = {
         .name = "proxy", .decided_by = "session_await_proxy",
         .summary = "A request on proxy-port waits for the replies to earlier ones, or for the "
                    "primaries to take a subscription." },
+    [WAIT_READ_INDEX] = {
+        .name = "read_index", .decided_by = "session_await_read_index",
+        .summary = "A forwarded read waits until the primary confirms that this replica is "
+                   "current." },
     [WAIT_KEYS] = {
         .name = "keys", .decided_by = "call_block_on_keys",
         .summary = "A command such as BLPOP or XREAD is blocked on keys." },

@@ -30,6 +30,7 @@ enum wait_reason {
     WAIT_BARRIER,
     /* The reasons above delay a command's start. Those below block a command that has started. */
     WAIT_PROXY,
+    WAIT_READ_INDEX,
     WAIT_KEYS,
     WAIT_ACKS,
     WAIT_DEFERRED_REPLY,

@@ -115,7 +115,11 @@ void own_stats_gather(const struct node *node, struct node_stats *stats)
         .stream = stream_phase_of(node),
         .synced_key_count = count_keys(node->follow->incoming),
         .details = details_of(node),
+        .reads = { turns_rate(node, RATE_READS_SERVED), turns_rate(node, RATE_READS_RETURNED) },
     };
+    if (stats->reads.returned_per_s > 0)
+        bytes_to_text(bytes_text(read_return_row(node->traffic.replica_reads.last_return).text),
+                      stats->reads.why_returned, sizeof(stats->reads.why_returned));
     const char *problem = permit_why_not_serving(node);
     if (problem == NULL && !node_is_replica(node)) problem = engine_why_no_writes(node->engine);
     if (problem == NULL) problem = engine_permit(node->engine)->misconf;

@@ -87,6 +87,7 @@ void node_link_release(struct node *node, struct link *link)
     node->links.sentinel_count -= link->kind == CONNECTION_SENTINEL;
     output_fini(&link->output);
     buffer_fini(&link->input);
+    buffer_fini(&link->query_copies);
     link->number = 0;
     link->session = NULL;
     link->follower = NULL;

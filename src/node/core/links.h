@@ -10,6 +10,7 @@
 #include "base/output.h"
 #include "cluster/cluster.h"
 #include "cluster/codec/proxy_report.h"
+#include "node/core/read_counts.h"
 #include "node/core/shell.h"
 
 struct session;
@@ -39,6 +40,9 @@ struct link {
     struct session *session; /* the session of a CLIENT link; owned by the engine */
     /* The replica state of a client that has sent REPLCONF or PSYNC; owned by node->primary. */
     struct follower *follower;
+
+    /* CLIENT: the nodes that have answered its last queries (search/paging.c). */
+    struct buffer query_copies;
 
     uint64_t idle_bytes; /* a client's total traffic at the last check for idleness */
     /* CLIENT: since when its output exceeds the soft limit; 0: it does not. */
@@ -151,6 +155,7 @@ struct traffic {
     uint64_t proxy_feed_gaps;     /* subscribers closed, because they may have missed messages */
     uint64_t clients_stalled;     /* clients closed for making no progress (clients/stalled.c) */
     uint64_t replies_unconfirmed; /* replies replaced by an UNCONFIRMED error (commit.c) */
+    struct read_counts replica_reads;
 };
 
 /* Whether this node has opened the bus link. Accepted links have even numbers. */

@@ -176,6 +176,7 @@ static void cluster_refresh(struct node *node, struct permit *permit)
     endpoints_refresh(node, permit);
     permit->reads_while_down = node->config->cluster_allow_reads_when_down;
     permit->shard_pubsub_while_down = node->config->cluster_allow_pubsubshard_when_down;
+    permit->spreads_queries = node->config->standalone.replica_reads != CONFIG_READS_NO;
     slots_refresh(node, permit);
     services_slots_changed(node, permit);
     permit->is_sharded = permit->is_cluster && is_sharded(permit);

@@ -128,7 +128,7 @@ struct node {
     bool permit_is_stale;
     /* The cluster is a standby, or yields to one: not even a primary changes keys by itself. */
     bool is_standby;
-    service_step before_records; /* runs before writes enter the stream; NULL outside a pair */
+    service_step before_records; /* runs before writes enter the stream; see slot_marks.h */
     struct lease_history lease;
     bool feed_is_due;
     /* The effects of the primary and replica cores that have yet to be performed. */

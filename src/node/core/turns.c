@@ -160,6 +160,9 @@ void turns_cron(struct node *node)
     rate_sample(turns, RATE_NET_OUT, node->traffic.net_out, passed_ms);
     rate_sample(turns, RATE_REPL_IN, node->traffic.net_repl_in, passed_ms);
     rate_sample(turns, RATE_REPL_OUT, node->traffic.net_repl_out, passed_ms);
+    const struct read_counts *reads = &node->traffic.replica_reads;
+    rate_sample(turns, RATE_READS_SERVED, reads->keys_served + reads->queries_served, passed_ms);
+    rate_sample(turns, RATE_READS_RETURNED, reads->returned[RETURN_NONE], passed_ms);
     rate_sample(turns, RATE_TURNS, turns->count, passed_ms);
     rate_sample(turns, RATE_TURN_NS, turns->ns, passed_ms);
     turns->rate_next = (turns->rate_next + 1) % RATE_SAMPLES;

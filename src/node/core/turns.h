@@ -20,6 +20,8 @@ enum turn_rate {
     RATE_NET_OUT,
     RATE_REPL_IN,
     RATE_REPL_OUT,
+    RATE_READS_SERVED,
+    RATE_READS_RETURNED,
     RATE_TURNS,
     RATE_TURN_NS,
     TURN_RATES,

@@ -9,6 +9,7 @@
 #include "node/migrate/jobs.h"
 #include "node/migrate/keys.h"
 #include "node/migrate/quiesce.h"
+#include "node/migrate/slot_marks.h"
 
 struct migrations {
     struct key_migrations keys;
@@ -16,6 +17,7 @@ struct migrations {
     struct slot_jobs jobs;
     struct planned_export *planned; /* owned; a planned slot migration yet to start, or NULL */
     struct quiesce quiesce;
+    struct slot_marks marks;
     /* The permissions to take over slots that this node has given to the targets of its
      * migrations. */
     struct list grants;

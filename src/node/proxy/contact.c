@@ -27,6 +27,8 @@
  * this long is replaced by a new one, because TCP's own retries come at ever longer intervals. */
 #define PROBE_PERIOD_MS 1000
 #define QUIET_MAX_MS    2500
+/* A replica that has owed an answer for so long loses its reads to its primary. */
+#define REPLICA_LATE_MS 150
 
 static const char why_silent[] = "the primary does not answer on its client port";
 
@@ -90,10 +92,11 @@ static bool is_probe_spent(const struct proxy_peer *peer, bool is_next_due)
     return has_answer || peer->silent_ms == 0 || (is_next_due && !peer->probe->link->is_up);
 }
 
-static void probe_if_due(struct node *node, struct proxy_peer *peer)
+static void probe_if_due(struct node *node, struct proxy_peer *peer, bool is_urgent)
 {
-    bool is_due = peer->silent_ms != 0 && node_waited_ms(node, peer->silent_ms) >= PROBE_AFTER_MS &&
-                  node_waited_ms(node, peer->probed_ms) >= PROBE_PERIOD_MS;
+    bool is_due = is_urgent || (peer->silent_ms != 0 &&
+                                node_waited_ms(node, peer->silent_ms) >= PROBE_AFTER_MS &&
+                                node_waited_ms(node, peer->probed_ms) >= PROBE_PERIOD_MS);
     if (peer->probe != NULL && is_probe_spent(peer, is_due)) proxy_hop_drop(node, peer->probe, "");
     if (!is_due || peer->probe != NULL || node->clock.now_ms < peer->retry_ms) return;
     const char *why;
@@ -126,6 +129,31 @@ static void ask_if_quiet(struct node *node, struct proxy_peer *peer, bool is_vot
     if (is_witness_of_cut || !list_is_empty(&peer->hops)) peer->looked_ms = node->clock.now_ms;
     if (is_witness_of_cut) peer->wants_ping = true;
     if (is_witness_of_cut || is_awaited(peer)) proxy_peer_note_question(peer, node->clock.now_ms);
+}
+
+static bool has_reads_for_primary(const struct proxy_hop *hop)
+{
+    return hop->stands_for != 0 && !list_is_empty(&hop->sent);
+}
+
+/* A query may take long, so a quiet replica is asked before its reads are taken away. Returns
+ * whether it must be probed now. */
+static bool watch_replica(struct node *node, struct proxy_peer *peer)
+{
+    if (peer->outstanding_count == 0 || peer->slot_count > 0) return false;
+    bool is_late = peer->silent_ms != 0 && node_waited_ms(node, peer->silent_ms) >= REPLICA_LATE_MS;
+    bool is_awaited = false;
+    LIST_EACH(&peer->hops, struct proxy_hop, hop, in_peer)
+    {
+        if (!has_reads_for_primary(hop)) continue;
+        is_awaited = true;
+        if (is_late) proxy_hop_drop(node, hop, "the replica does not answer");
+    }
+    if (!is_awaited || peer->silent_ms != 0 ||
+        node_waited_ms(node, MAX(peer->heard_ms, peer->busy_ms)) < PROBE_AFTER_MS)
+        return false;
+    proxy_peer_note_question(peer, node->clock.now_ms);
+    return true;
 }
 
 /* When a member has restarted or answers on the bus again, its silence and refused connections are
@@ -191,7 +219,7 @@ static void drop_stale_hops(struct node *node, struct proxy_peer *peer)
             proxy_hop_drop(node, hop, "the primary has restarted");
         } else if (peer->slot_count == 0 && is_idle && hop->is_tracking) {
             proxy_hop_drop(node, hop, "the primary has changed");
-        } else if (peer->slot_count == 0 && !is_idle &&
+        } else if (peer->slot_count == 0 && !is_idle && hop->stands_for == 0 &&
                    node_waited_ms(node, since_ms) >= SILENCE_MS) {
             proxy_peer_note_question(peer, MAX(since_ms, peer->heard_ms));
             proxy_hop_drop(node, hop, "the former primary does not answer");
@@ -268,7 +296,7 @@ static void review_peer(struct node *node, struct proxy_peer *peer, size_t index
     if (!peer->is_myself) {
         follow_bus(node, peer, index, has_restarted);
         ask_if_quiet(node, peer, view.is_voter);
-        probe_if_due(node, peer);
+        probe_if_due(node, peer, watch_replica(node, peer));
     }
     peer->verdict = verdict_decide(&(struct verdict_facts){
         .silent_ms = peer->silent_ms == 0 ? 0 : node_waited_ms(node, peer->silent_ms),
@@ -289,6 +317,7 @@ void contact_review(struct node *node)
     struct group_view group;
     cluster_group_view(node->cluster, &group);
     bool has_late_member = false;
+    copies_review(node);
     for (size_t i = 0; i < proxy->peer_count; i++) {
         ptrdiff_t index = cluster_peer_find(node->cluster, &proxy->peers[i]->id);
         if (index >= 0) review_peer(node, proxy->peers[i], (size_t)index, &group);

@@ -21,6 +21,8 @@
  * would close the connection without saying that the request has not run. */
 #define EVICTABLE_MS       100
 #define BROADCAST_RETRY_MS 1000
+/* A client keeps its replica for so long, since a change costs a connection. */
+#define REPLICA_KEPT_MS 1000
 
 static void hop_opened(struct node *node, struct proxy_hop *hop);
 static bool hop_take(struct node *node, struct proxy_hop *hop, struct bytes reply);
@@ -92,6 +94,7 @@ static void send_state(struct node *node, struct proxy_hop *hop, const struct re
                                    .state = proxy_state_of(node, hop->client->session) };
     struct hop_state *state = &message.state;
     state->version = version_needed(node, hop->client);
+    state->is_for_replica = hop->stands_for != 0;
     const struct request_part *first = LIST_FIRST(&hop->sent, struct request_part, link);
     ensure(first != NULL && first->request == request);
     if (request->flags & FORWARD_NAMES_SLOT && part->slot != PART_NO_SLOT) {
@@ -257,6 +260,112 @@ static bool fail_part(struct node *node, struct proxy_client *client, struct req
     return false;
 }
 
+/* `stands_for` is the number of the primary if the hop leads to its replica, and else 0. */
+static void put_on(struct node *node, struct proxy_hop *hop, struct request_part *part,
+                   uint64_t stands_for)
+{
+    if (hop->stands_for != stands_for) hop->state_version = 0;
+    hop->stands_for = stands_for;
+    if (!(part->request->flags & FORWARD_BLOCKS)) {
+        hop->outstanding_count++;
+        copies_note_sent(node, hop->peer);
+    }
+    pipeline_on_sent(&hop->client->pipeline, part, hop->peer);
+    list_append(&hop->sent, &part->link);
+    if (hop->phase == HOP_OPEN) write_part(node, hop, part);
+}
+
+/* ---- reads at replicas ---- */
+
+static struct proxy_hop *hop_to_replica_of(struct proxy_client *client,
+                                           const struct proxy_peer *primary)
+{
+    if (!client->has_used_replica || primary == NULL) return NULL;
+    LIST_EACH(&client->hops, struct proxy_hop, hop, in_client)
+    {
+        if (hop->stands_for == primary->number && !hop->is_ending) return hop;
+    }
+    return NULL;
+}
+
+static bool takes_replica(const struct request_part *part)
+{
+    return part->request->flags & FORWARD_ANY_COPY && !part->has_come_back;
+}
+
+/* A write behind the reads would have to wait for their replies. */
+static bool has_only_reads(const struct pipeline *pipeline)
+{
+    LIST_EACH(&pipeline->unsent, struct request_part, part, link)
+    {
+        if (!takes_replica(part)) return false;
+    }
+    return true;
+}
+
+static struct proxy_hop *open_replica_hop(struct node *node, struct proxy_client *client,
+                                          struct proxy_peer *replica)
+{
+    struct proxy_hop *hop = hop_to(client, replica);
+    if (hop != NULL && !list_is_empty(&hop->sent)) return NULL;
+    if (hop == NULL) hop = proxy_hop_take_over(replica, client);
+    const char *why;
+    if (hop == NULL && node->proxy->openings_left > 0 && proxy_hops_have_spare_room(node))
+        hop = open_hop(node, client, replica, &why);
+    if (hop == NULL) return NULL;
+    hop->user = &client_hops;
+    hop->chosen_ms = node->clock.now_ms;
+    client->has_used_replica = true;
+    return hop;
+}
+
+/* Returns the hop for a read that no outstanding request decides, or NULL for the primary. `kept`
+ * is the client's idle hop to a replica of that shard, or NULL. */
+static struct proxy_hop *choose_replica(struct node *node, struct proxy_client *client,
+                                        struct proxy_peer *primary, struct proxy_hop *kept)
+{
+    struct proxy_peer *best = copies_choose(node, primary);
+    if (best == primary || !has_only_reads(&client->pipeline)) return NULL;
+    if (kept != NULL && kept->peer->primary == primary && copies_is_usable(node, kept->peer)) {
+        bool may_change = node->clock.now_ms - kept->chosen_ms >= REPLICA_KEPT_MS &&
+                          kept->peer->outstanding_count > 2 * best->outstanding_count + 1;
+        if (TEST_HOOK(node->proxy->prefers_replicas) && !may_change) return kept;
+        if (!may_change)
+            return kept->peer->outstanding_count < primary->outstanding_count ? kept : NULL;
+    }
+    struct proxy_hop *hop = open_replica_hop(node, client, best);
+    if (hop != NULL && kept != NULL && hop != kept) proxy_hop_park(node, kept);
+    return hop;
+}
+
+enum copy_choice { COPY_PRIMARY, COPY_REPLICA, COPY_NOT_YET };
+
+/* While a client has requests outstanding in a shard, its reads follow them, and its other requests
+ * wait for those at a replica. So no read sees a later write of its pipeline. */
+static enum copy_choice send_to_replica(struct node *node, struct proxy_client *client,
+                                        struct request_part *part, struct proxy_peer *primary)
+{
+    struct proxy_hop *hop = hop_to_replica_of(client, primary);
+    bool is_busy = hop != NULL && !list_is_empty(&hop->sent);
+    if (!takes_replica(part))
+        return is_busy && !TEST_HOOK(node->proxy->plant == PROXY_PLANT_WRITE_OVERTAKES)
+                   ? COPY_NOT_YET
+                   : COPY_PRIMARY;
+    if (!is_busy) {
+        if (primary == NULL || primary->first_replica == NULL || primary->why_not != NULL)
+            return COPY_PRIMARY;
+        const struct proxy_hop *own = hop_to(client, primary);
+        if (own != NULL && !list_is_empty(&own->sent)) return COPY_PRIMARY;
+        if (!pipeline_allows(&client->pipeline, part, primary)) return COPY_NOT_YET;
+        hop = choose_replica(node, client, primary, hop);
+    }
+    if (hop == NULL) return COPY_PRIMARY;
+    if (!pipeline_allows(&client->pipeline, part, hop->peer)) return COPY_NOT_YET;
+    node->traffic.replica_reads.sent++;
+    put_on(node, hop, part, primary->number);
+    return COPY_REPLICA;
+}
+
 /* Sends a part of a request, or fails that part alone. A part for a lost member is still tried
  * once, unless the member is silent. Returns false if the caller must stop sending before this part
  * for now. */
@@ -269,12 +378,12 @@ static bool send_part(struct node *node, struct proxy_client *client, struct req
     bool may_fail = part->slot != PART_NO_SLOT && !(part->request->flags & FORWARD_WATCHED);
     if (may_fail && part->has_come_back && (is_late || contact_is_lost(node, peer)))
         return fail_part(node, client, part);
+    enum copy_choice choice = send_to_replica(node, client, part, peer);
+    if (choice != COPY_PRIMARY) return choice == COPY_REPLICA;
     if (!pipeline_allows(pipeline, part, peer)) return false;
     struct proxy_hop *hop = find_hop(node, client, peer, part);
     if (hop != NULL) {
-        pipeline_on_sent(pipeline, part, peer);
-        list_append(&hop->sent, &part->link);
-        if (hop->phase == HOP_OPEN) write_part(node, hop, part);
+        put_on(node, hop, part, 0);
     } else if (may_fail && (is_late || contact_is_lost(node, peer))) {
         return fail_part(node, client, part);
     } else if (awaits_hop(node, client, peer, part)) {
@@ -407,6 +516,24 @@ static void replace_text(struct request_part *part, struct bytes text)
     request->flags &= ~(uint32_t)FORWARD_ONCE;
 }
 
+/* The first request of the hop has got its answer. */
+static void note_answer(struct proxy_hop *hop)
+{
+    if (hop->outstanding_count == 0) return;
+    hop->outstanding_count--;
+    hop->peer->outstanding_count--;
+}
+
+/* A replica's read goes to the primary, whatever has become of it. */
+static void take_back_read(struct node *node, struct proxy_hop *hop, struct request_part *part,
+                           struct bytes why)
+{
+    ensure(part->request->flags & FORWARD_ANY_COPY);
+    copies_note_return(node, hop->peer, why);
+    pipeline_on_not_run(&hop->client->pipeline, part, node->clock.now_ms);
+    forward_make_due(node, hop->client);
+}
+
 static bool take_frame(struct node *node, struct proxy_hop *hop, struct request_part *part,
                        struct bytes reply)
 {
@@ -426,6 +553,11 @@ static bool take_frame(struct node *node, struct proxy_hop *hop, struct request_
     if (frame.type == FRAME_UNBLOCKED && !(part->request->flags & FORWARD_BLOCKS)) return false;
     forward_make_due(node, client);
     hop->state_version = 0;
+    note_answer(hop);
+    if (hop->stands_for != 0) {
+        take_back_read(node, hop, part, frame.text);
+        return true;
+    }
     node->traffic.proxy_retries++;
     if (frame.type == FRAME_NO_SCRIPT)
         supply_script(node, hop, frame.text);
@@ -470,6 +602,7 @@ static bool hop_take(struct node *node, struct proxy_hop *hop, struct bytes repl
     if (frame_is(reply)) return take_frame(node, hop, part, reply);
     if (part == NULL) return false;
     forward_make_due(node, hop->client);
+    note_answer(hop);
     if (TEST_HOOK(node->proxy->plant == PROXY_PLANT_RETRY_BY_TEXT &&
                   bytes_starts_with(reply, BYTES("-MOVED ")) &&
                   hop->client->pipeline.part_count == 1)) {
@@ -529,6 +662,10 @@ static void hop_ended(struct node *node, struct proxy_hop *hop, enum hop_end end
     count_buffered(node, hop, 0);
     if (hop->is_watching && session->watch_count > 0) session->watcher.is_dirty = true;
     if (hop->guards_cache) proxy_tracking_void_cache(node, client);
+    struct request_part *part;
+    while (hop->stands_for != 0 &&
+           (part = LIST_FIRST(&hop->sent, struct request_part, link)) != NULL)
+        take_back_read(node, hop, part, bytes_text(why));
     if (list_is_empty(&hop->sent)) return;
     if (hop->phase != HOP_OPEN) contact_note_refusal(node, hop->peer);
     client->loss_count += end == HOP_IN_DOUBT;
@@ -537,7 +674,6 @@ static void hop_ended(struct node *node, struct proxy_hop *hop, enum hop_end end
     if (hop->phase != HOP_OPEN) pipeline_note_stall(pipeline, hop->active_ms);
     if (end == HOP_IN_DOUBT && pipeline_first(pipeline)->flags & FORWARD_BLOCKS)
         pipeline_note_progress(pipeline);
-    struct request_part *part;
     while ((part = LIST_FIRST(&hop->sent, struct request_part, link)) != NULL) {
         bool is_in_doubt = in_doubt != NULL;
         if (part == in_doubt) in_doubt = NULL;

@@ -158,7 +158,7 @@ static void omit_late(struct node *node, struct gather *gather)
 {
     for (size_t i = 0; i < gather->part_count; i++) {
         struct pool_part *part = gather->parts[i];
-        if (part->peer == NULL || !is_late(part->peer)) continue;
+        if (part->peer == NULL || part->stands_for != 0 || !is_late(part->peer)) continue;
         proxy_why_print(BYTES("the primary does not answer"), gather->why);
         pool_abandon(node, part);
         gather->parts[i] = part = memory_alloc_zero(sizeof(*part));
@@ -177,6 +177,49 @@ static bool is_hopeless(const struct node *node, const struct pool_part *part,
            node_waited_ms(node, gather->stalled_ms) >= proxy_timeout_ms(node);
 }
 
+/* An element of a request's `copies`. Both are numbers of peers. */
+struct chosen_copy {
+    uint64_t primary, copy;
+};
+
+/* Returns the shard's element, which is new if its `copy` is 0. */
+static struct chosen_copy *find_chosen(struct buffer *copies, const struct proxy_peer *primary)
+{
+    size_t count = copies->size / sizeof(struct chosen_copy), index = 0;
+    while (index < count && ((struct chosen_copy *)copies->data)[index].primary != primary->number)
+        index++;
+    if (index == count)
+        buffer_append(
+            copies, bytes_of(&(struct chosen_copy){ primary->number }, sizeof(struct chosen_copy)));
+    return (struct chosen_copy *)copies->data + index;
+}
+
+/* Returns false if the part is for the primary. */
+static bool send_to_replica(struct node *node, struct pool_part *part, struct proxy_peer *primary)
+{
+    struct buffer *copies = part->gather->request.copies;
+    bool is_repeated = part->stands_for != 0; /* for a hop of its own */
+    part->stands_for = 0;
+    if (copies == NULL || primary->first_replica == NULL) return false;
+    struct chosen_copy *chosen = find_chosen(copies, primary);
+    if (chosen->copy == 0) chosen->copy = copies_choose(node, primary)->number;
+    struct proxy_peer *replica = primary->first_replica;
+    while (replica != NULL && replica->number != chosen->copy) replica = replica->next_replica;
+    if (replica != NULL && !part->needs_primary && primary->why_no_part == NULL &&
+        copies_is_usable(node, replica)) {
+        part->stands_for = primary->number;
+        part->member = replica->id;
+        part->is_myself = replica->is_myself;
+        node->traffic.replica_reads.sent += !is_repeated;
+        const char *why = pool_send(node, replica, part);
+        if (why == NULL) return true;
+        copies_note_return(node, replica, bytes_text(why));
+    }
+    part->stands_for = 0;
+    chosen->copy = primary->number;
+    return false;
+}
+
 /* Returns false if the gather must fail for this part. */
 static bool send_part(struct node *node, struct pool_part *part)
 {
@@ -184,6 +227,7 @@ static bool send_part(struct node *node, struct pool_part *part)
     struct proxy_peer *peer = peer_of(node->proxy, part);
     if (!is_hopeless(node, part, peer)) {
         if (part->has_come_back && node->clock.now_ms < gather->resend_ms) return true;
+        if (peer != NULL && send_to_replica(node, part, peer)) return true;
         const char *why = part->slot != PART_NO_SLOT ? "the slot has no owner"
                                                      : "the node is not a member of the cluster";
         if (peer != NULL) {
@@ -321,6 +365,7 @@ static void copy_session(const struct node *node, struct gather *gather,
     if (share_is_shared(node, SHARED_USERS))
         gather->hop_state.version = doubts_metadata_version(node);
     gather->writes = session->last_command->flags & CMD_WRITE;
+    if (!copies_are_allowed(node, session, CONFIG_READS_QUERIES)) gather->request.copies = NULL;
 }
 
 struct gather *gather_create(struct node *node, const struct gather_request *request)
@@ -339,6 +384,7 @@ struct gather *gather_create(struct node *node, const struct gather_request *req
                                                 .is_pinned = keyspace_is_pinned(node->keyspace, 0),
                                                 .sync = HOP_SYNC_OFF };
     gather->hop_state.is_part = true;
+    ensure(request->copies == NULL || (request->session != NULL && !gather->writes));
     /* A write may have to wait at its member, as for a pause, and would hold up the reads. */
     gather->request.is_slow |= gather->writes;
     heap_node_init(&gather->timer);

@@ -39,6 +39,10 @@ struct gather_request {
     /* The parts are likely to need several slices, as for KNN. This spares them a first attempt on
      * the hop that quick parts share. */
     bool is_slow;
+    /* NULL: only primaries are asked. Otherwise the command is a read that replicas may run, and
+     * the gather notes here which copy of each shard it has asked. A later gather with that buffer
+     * asks the same ones while they are healthy. Borrowed until the gather is destroyed. */
+    struct buffer *copies;
 };
 
 enum gather_state { GATHER_WAITS, GATHER_DONE, GATHER_FAILED };
@@ -66,8 +70,8 @@ struct gather_part gather_part_at(const struct gather *gather, size_t index);
 /* ---- at the member, for the row of an internal command, whose name begins with "ft._" ---- */
 
 /* The row calls this first in each slice, and so in the one that replies. True: the call has come
- * on a trusted hop, and this node is a primary with its lease and with the slots that the sender
- * believes it has. False: the call has got an error. */
+ * on a trusted hop, and this node is a primary with its lease, or a replica that it has confirmed,
+ * and has the slots that the sender believes it has. False: the call has got an error. */
 bool gather_admit(struct call *call);
 /* The slots for which an admitted call answers; borrowed until the permit changes. The cluster's
  * view may show more: the source of a migration learns of its end after the sender may have. */
@@ -75,5 +79,8 @@ const struct slot_set *gather_owned_slots(const struct call *call);
 /* Answers an admitted call by saying that it has not run. The sender repeats it after a pause, and
  * fails with `why` (a static clause in lower case) after proxy-timeout. */
 void gather_send_back(struct call *call, const char *why);
+bool gather_is_at_replica(const struct call *call);
+/* Answers such a call by saying that the primary has a better index for it. */
+void gather_leave_to_primary(struct call *call);
 
 #endif

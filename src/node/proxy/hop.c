@@ -26,6 +26,8 @@
  * 1/RESERVE_PART of maxclients stays free for those being opened. This reserve is smaller than the
  * share that proxy.c keeps free by closing idle hops. */
 #define RESERVE_PART 10
+/* A hop that a client can do without leaves more free than proxy.c would close it for. */
+#define SPARE_PART 4
 
 static const char why_no_key[] = "the nodes have not proved the same cluster-secret, requirepass "
                                  "or primaryauth";
@@ -105,6 +107,11 @@ bool proxy_hops_have_room(const struct node *node)
     bool is_alone = list_is_empty(&node->proxy->opening);
     unsigned reserve = is_alone ? 0 : (unsigned)(node->config->maxclients / RESERVE_PART);
     return !clients_exceed_limit(node, reserve + 1);
+}
+
+bool proxy_hops_have_spare_room(const struct node *node)
+{
+    return !clients_exceed_limit(node, (unsigned)(node->config->maxclients / SPARE_PART) + 1);
 }
 
 static const char *why_no_attempt(struct node *node, struct proxy_peer *peer, bool is_linked)
@@ -200,6 +207,7 @@ void proxy_hop_destroy(struct node *node, struct proxy_hop *hop)
     list_remove(&hop->in_proxy);
     list_remove(&hop->in_client);
     node->proxy->hop_count--;
+    hop->peer->outstanding_count -= hop->outstanding_count;
     node_link_close(node, hop->link);
     memory_free(hop->parked_for);
     memory_free_sized(hop, sizeof(*hop));
@@ -324,6 +332,7 @@ struct proxy_hop *proxy_hop_take_over(struct proxy_peer *peer, struct proxy_clie
         hop->client = client;
         hop->state_version = 0;
         hop->is_taken_over = true;
+        hop->stands_for = 0;
         hop->is_write_noted = false;
         list_remove(&hop->in_client);
         list_append(&client->hops, &hop->in_client);

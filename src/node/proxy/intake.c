@@ -211,6 +211,9 @@ static enum offer forward_keys(const struct intake *intake)
     struct slot_keys keys = refusal_slot_of_call(call);
     uint32_t flags = flags_of_row(intake);
     if (keys.slot < 0) return forward_keyless(intake, slot_for_keyless(intake));
+    if (intake->route->takes_any_copy &&
+        copies_are_allowed(intake->node, call->session, CONFIG_READS_ALL))
+        flags |= FORWARD_ANY_COPY;
     if (!keys.is_crossing) return forward_call(intake, keys.slot, flags);
     struct split_command command = { intake->route, call->argv, call->argc, 0 };
     bool is_well_formed = split_is_well_formed(&command);

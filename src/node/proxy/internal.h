@@ -2,6 +2,8 @@
  *
  *   proxy.c          the service: accepts clients, and gives the others their turns
  *   served.c         at a member: runs what comes on a hop, or says that it has not
+ *   read_index.c     at a replica: has its primary confirm that reads are fresh
+ *   owned_slots.c    the slots for which this node answers
  *   intake.c         decides what becomes of a client's request
  *   subscriptions.c  brings keyspace notifications and shard channels from all members
  *   gaps.c           closes the subscribers that may have missed a message
@@ -15,6 +17,7 @@
  *   peers.c          the members and the slot map
  *   doubts.c         which members may have had the events of slots that have changed hands
  *   contact.c        since when a member has been silent, and when it counts as gone
+ *   copies.c         chooses among a primary and its replicas
  *   refusal_log.c    logs the first requests that need a pinned database
  *   hop.c            one connection to a member, up to whole replies
  *
@@ -74,6 +77,7 @@ static inline void replies_count_kept(struct node *node, struct proxy_client *cl
 /* ---- hop.c ---- */
 
 bool proxy_hops_have_room(const struct node *node);
+bool proxy_hops_have_spare_room(const struct node *node); /* for a hop to a replica */
 /* Begins to open a hop. Returns NULL, with a reason in `why`, if no attempt can be made now. */
 struct proxy_hop *proxy_hop_create(struct node *node, struct proxy_peer *peer,
                                    struct proxy_client *client, const char **why);
@@ -108,6 +112,42 @@ void proxy_why_print(struct bytes why, char into[PROXY_WHY_SIZE]);
 /* Notes that a command of the session's client has got `error`, which names the cure. */
 void refusal_log_note(struct node *node, const struct session *session,
                       const struct command_entry *entry, const char *error);
+
+/* ---- copies.c ---- */
+
+/* Finds the replicas that may be asked for reads. */
+void copies_review(struct node *node);
+/* Whether the session's requests of this kind may run on replicas. */
+bool copies_are_allowed(const struct node *node, const struct session *session,
+                        enum config_replica_reads kind);
+bool copies_is_usable(const struct node *node, const struct proxy_peer *replica);
+/* Returns the node of the primary's shard that should get the next read. */
+struct proxy_peer *copies_choose(const struct node *node, struct proxy_peer *primary);
+/* A read that was sent to the replica goes to its primary. `why` is the text of the replica's
+ * frame; an empty one follows another frame, and says nothing. */
+void copies_note_return(struct node *node, struct proxy_peer *replica, struct bytes why);
+
+static inline void copies_note_sent(struct node *node, struct proxy_peer *peer)
+{
+    if (peer->outstanding_count++ == 0) peer->busy_ms = node->clock.now_ms;
+}
+
+/* ---- owned_slots.c ---- */
+
+uint64_t permit_served_digest(const struct permit *permit); /* without the slots that are open */
+/* On a replica, those that it takes for its primary's. Borrowed until the permit changes. */
+const struct owned_slots *owned_slots(struct node *node);
+
+/* ---- read_index.c ---- */
+
+/* Decides about a read at this replica: OFFER_CONFIRMED, OFFER_WAITS, or OFFER_DECLINED with the
+ * reason in `why`. */
+enum offer read_index_admit(struct call *call, struct read_wait *wait, enum read_return *why);
+/* The hop's first request has ended, or has begun to run. */
+void read_index_pass(const struct call *call, struct read_wait *wait);
+void read_index_count_return(struct node *node, enum read_return why);
+void read_index_resume(struct node *node); /* after the stream, and before the clients */
+void read_index_turn(struct node *node);   /* asks and answers, after all writes of the turn */
 
 /* ---- contact.c ---- */
 

@@ -33,6 +33,15 @@ enum proxy_plant {
     PROXY_PLANT_PART_WITH_OTHER_SLOTS,
     /* Test bug: a primary runs its part of a gather without a lease, even after a failover. */
     PROXY_PLANT_PART_WITHOUT_LEASE,
+    /* Test bugs in reads from replicas: */
+    PROXY_PLANT_EARLIER_QUESTION, /* an answer also covers reads that came after its question */
+    PROXY_PLANT_AHEAD_OF_STREAM,  /* an answer counts before the writes ahead of it are applied */
+    PROXY_PLANT_CONFIRMS_LEASELESS,
+    PROXY_PLANT_CONFIRMS_UNDECIDED, /* a slot that may have its new owner already */
+    PROXY_PLANT_IGNORES_SLOT_MARK,
+    PROXY_PLANT_REPLICAS_CLOCK,    /* decides which keys have expired */
+    PROXY_PLANT_WRITE_OVERTAKES,   /* a client's write passes its earlier read at a replica */
+    PROXY_PLANT_OMITS_FOR_REPLICA, /* a shard is left out because its replica is lost */
 };
 
 #endif

@@ -53,6 +53,7 @@ static void write_part(struct node *node, struct proxy_hop *hop, const struct po
     const struct gather *gather = part->gather;
     struct hop_message message = { .type = HOP_STATE, .state = gather->hop_state };
     message.state.is_shared = hop == hop->peer->pool.shared;
+    message.state.is_for_replica = part->stands_for != 0;
     message.state.digest = part->digest;
     message.state.has_slot = part->slot != PART_NO_SLOT;
     message.state.slot = message.state.has_slot ? (uint16_t)part->slot : 0;
@@ -65,6 +66,8 @@ static void put_on(struct node *node, struct proxy_hop *hop, struct pool_part *p
     part->state = POOL_SENT;
     part->peer = hop->peer;
     part->hop = hop;
+    hop->stands_for = part->stands_for;
+    copies_note_sent(node, hop->peer);
     list_append(&hop->sent, &part->link);
     list_remove(&hop->in_client);
     if (hop == hop->peer->pool.shared) hop->peer->pool.shared_size += part->size;
@@ -76,6 +79,7 @@ static void take_off(struct pool_part *part)
 {
     struct hop_pool *pool = &part->peer->pool;
     if (part->hop != NULL && part->hop == pool->shared) pool->shared_size -= part->size;
+    part->peer->outstanding_count--;
     list_remove(&part->link);
     part->state = POOL_UNSENT;
     part->peer = NULL;
@@ -108,12 +112,25 @@ static void hop_opened(struct node *node, struct proxy_hop *hop)
     LIST_EACH(&hop->sent, struct pool_part, part, link) write_part(node, hop, part);
 }
 
+/* That is no setback: the part goes to the primary at once, and counts towards no limit. */
+static void take_from_replica(struct node *node, struct proxy_peer *replica, struct pool_part *part,
+                              struct bytes why)
+{
+    copies_note_return(node, replica, why);
+    part->needs_primary = true;
+}
+
 /* The proxy's record of the member's refusals is left alone. A part may come back for a reason that
  * concerns only its index, and must not make other requests fail sooner. */
-static void take_back(struct node *node, struct pool_part *part, struct bytes why)
+static void take_back(struct node *node, struct proxy_peer *peer, struct pool_part *part,
+                      struct bytes why)
 {
     if (bytes_equal(why, FRAME_WHY_SLOW) && !part->is_slow) {
         part->is_slow = true;
+        return;
+    }
+    if (part->stands_for != 0) {
+        take_from_replica(node, peer, part, why);
         return;
     }
     node->traffic.proxy_retries++;
@@ -171,9 +188,13 @@ static bool hop_take(struct node *node, struct proxy_hop *hop, struct bytes repl
     if (list_is_empty(&hop->sent)) return false;
     if (is_frame && (!frame_read(reply, &frame) || frame.type != FRAME_NOT_RUN)) return false;
     struct pool_part *part = take_oldest(hop);
-    if (part != NULL && is_frame) take_back(node, part, frame.text);
     count_arriving(node, hop, 0);
-    if (part != NULL && !is_frame) keep_reply(node, part, reply);
+    /* A replica's error may come from its own users, memory or options. */
+    bool is_doubted = part != NULL && part->stands_for != 0 && reply.data[0] == RESP_ERROR;
+    if (part != NULL && (is_frame || is_doubted))
+        take_back(node, hop->peer, part, frame.text);
+    else if (part != NULL)
+        keep_reply(node, part, reply);
 
     if (hop == pool->shared) return true;
     pool->progress_ms = node->clock.now_ms;
@@ -213,6 +234,13 @@ static void hop_ended(struct node *node, struct proxy_hop *hop, enum hop_end end
     while (!list_is_empty(&hop->sent)) {
         struct pool_part *part = take_oldest(hop);
         if (part == NULL) continue;
+        if (part->stands_for != 0) {
+            take_from_replica(node, hop->peer, part, bytes_text(why));
+            if (TEST_HOOK(node->proxy->plant == PROXY_PLANT_OMITS_FOR_REPLICA &&
+                          part->gather->request.may_omit))
+                part->state = POOL_OMITTED;
+            continue;
+        }
         if (hop->phase != HOP_OPEN && part->gather->stalled_ms == 0)
             part->gather->stalled_ms = hop->active_ms;
         /* One part may have caused the loss, as by an output limit. It must not do so again to the
@@ -251,11 +279,12 @@ time_ms pool_review_queued(const struct node *node, struct pool_part *part)
     return TIME_NEVER;
 }
 
-static void enqueue(const struct node *node, struct proxy_peer *peer, struct pool_part *part)
+static void enqueue(struct node *node, struct proxy_peer *peer, struct pool_part *part)
 {
     part->overdue_ms = node->clock.now_ms + QUEUE_MS;
     part->state = POOL_QUEUED;
     part->peer = peer;
+    copies_note_sent(node, peer);
     list_append(&peer->pool.queue, &part->link);
 }
 

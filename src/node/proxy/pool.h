@@ -26,7 +26,9 @@ struct pool_part {
     uint64_t digest;
     size_t size; /* of its command */
     enum pool_part_state state;
-    bool is_slow; /* it needs a hop of its own */
+    bool is_slow;        /* it needs a hop of its own */
+    uint64_t stands_for; /* the number of the primary, while the part is for its replica; else 0 */
+    bool needs_primary;  /* a replica has not answered it */
     bool is_myself;
     bool has_come_back;
     bool is_unreached; /* its last attempt has lost its hop, or has got none */

@@ -38,7 +38,8 @@ enum {
     IS_PART = 128,
     IS_OF_NODE = 256,
     IS_SHARED = 512,
-    IS_LIBRARY_OF_REDIS = 1024
+    IS_LIBRARY_OF_REDIS = 1024,
+    IS_FOR_REPLICA = 2048
 };
 
 static const struct {
@@ -74,14 +75,14 @@ static const char *const frame_names[FRAME_TYPE_COUNT] = {
 static void state_to_numbers(const struct hop_state *state, uint64_t *numbers)
 {
     numbers[AT_DB] = state->db;
-    numbers[AT_FLAGS] = (state->is_user_open ? IS_USER_OPEN : 0) |
-                        (state->is_pinned ? IS_PINNED : 0) | (state->is_resp3 ? IS_RESP3 : 0) |
-                        (state->is_no_touch ? IS_NO_TOUCH : 0) | (state->has_slot ? HAS_SLOT : 0) |
-                        (state->answers_ping ? ANSWERS_PING : 0) |
-                        (state->library == LIBRARY_GLIDE ? IS_GLIDE : 0) |
-                        (state->library == LIBRARY_OF_REDIS ? IS_LIBRARY_OF_REDIS : 0) |
-                        (state->is_part ? IS_PART : 0) | (state->is_of_node ? IS_OF_NODE : 0) |
-                        (state->is_shared ? IS_SHARED : 0);
+    numbers[AT_FLAGS] =
+        (state->is_user_open ? IS_USER_OPEN : 0) | (state->is_pinned ? IS_PINNED : 0) |
+        (state->is_resp3 ? IS_RESP3 : 0) | (state->is_no_touch ? IS_NO_TOUCH : 0) |
+        (state->has_slot ? HAS_SLOT : 0) | (state->answers_ping ? ANSWERS_PING : 0) |
+        (state->library == LIBRARY_GLIDE ? IS_GLIDE : 0) |
+        (state->library == LIBRARY_OF_REDIS ? IS_LIBRARY_OF_REDIS : 0) |
+        (state->is_part ? IS_PART : 0) | (state->is_of_node ? IS_OF_NODE : 0) |
+        (state->is_shared ? IS_SHARED : 0) | (state->is_for_replica ? IS_FOR_REPLICA : 0);
     numbers[AT_SYNC] = state->sync;
     numbers[AT_VERSION] = state->version;
     numbers[AT_SLOT] = state->slot;
@@ -110,6 +111,7 @@ static bool state_of_numbers(const uint64_t *numbers, struct hop_state *state)
                                  .is_part = flags & IS_PART,
                                  .is_of_node = flags & IS_OF_NODE,
                                  .is_shared = flags & IS_SHARED,
+                                 .is_for_replica = flags & IS_FOR_REPLICA,
                                  .sync = (enum hop_sync)numbers[AT_SYNC],
                                  .version = numbers[AT_VERSION],
                                  .has_slot = flags & HAS_SLOT,

@@ -67,8 +67,9 @@ struct hop_state {
     enum client_library library;
     /* Since release 0.6: the next request is a part of a gather (gather.h). */
     bool is_part;
-    bool is_of_node; /* the part is of no client, so `user` means nothing */
-    bool is_shared;  /* other parts may follow on the hop, so this one must not yield */
+    bool is_of_node;     /* the part is of no client, so `user` means nothing */
+    bool is_shared;      /* other parts may follow on the hop, so this one must not yield */
+    bool is_for_replica; /* the requests are reads, and the member is taken for a replica */
     enum hop_sync sync;
     /* The metadata version that a member needs before it runs the forwarded requests, because the
      * metadata hold the settings that all nodes share. */
@@ -135,6 +136,9 @@ enum frame_type {
 
 /* The text of FRAME_NOT_RUN for a part that has not ended in one slice on a shared hop. */
 #define FRAME_WHY_SLOW BYTES("slow")
+
+/* The same for a part that a replica leaves to its primary only because of its index. */
+#define FRAME_WHY_INDEX BYTES("index")
 
 struct hop_frame {
     enum frame_type type;

@@ -278,11 +278,18 @@ static void evict_blocked(struct node *node)
     forward_evict_blocked(node, lacking);
 }
 
+static void proxy_after_clients(struct node *node)
+{
+    settle_clients(node);
+    read_index_turn(node);
+}
+
 static void proxy_before_clients(struct node *node)
 {
     struct proxy *proxy = node->proxy;
     proxy->openings_left = OPENINGS_PER_TURN;
     if (proxy->served_count + proxy->hop_count > 0) make_room(node);
+    read_index_resume(node);
     struct session *session;
     enum hop_trust trust;
     while ((session = relay_take_hop(node, &trust)) != NULL)
@@ -384,6 +391,8 @@ static void proxy_create(struct node *node)
     list_init(&proxy->open);
     list_init(&proxy->served);
     list_init(&proxy->broadcasts);
+    list_init(&proxy->reads.unasked);
+    list_init(&proxy->reads.asked);
     heap_init(&proxy->timers);
     gathers_init(&proxy->gathers);
     proxy->is_map_stale = true;
@@ -424,7 +433,7 @@ const struct service proxy_service = {
     .destroy = proxy_destroy,
     .turn[PHASE_CRON] = proxy_cron,
     .turn[PHASE_CLIENTS] = proxy_before_clients,
-    .turn[PHASE_AFTER_CLIENTS] = settle_clients,
+    .turn[PHASE_AFTER_CLIENTS] = proxy_after_clients,
     .deadline = proxy_deadline,
     .role_changed = served_on_role_changed,
     .slots_changed = proxy_slots_changed,

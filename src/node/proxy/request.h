@@ -57,6 +57,7 @@ enum forward_flag {
     FORWARD_ANYWHERE = 1 << 15, /* the request has no keys, and any primary can run it */
     /* The request is an EXEC without some commands of the client's transaction (queued.c). */
     FORWARD_INCOMPLETE = 1 << 16,
+    FORWARD_ANY_COPY = 1 << 17, /* the request is a read that a replica may run */
 };
 
 enum part_state { PART_UNSENT, PART_SENT, PART_ANSWERED };

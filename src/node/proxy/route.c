@@ -147,12 +147,32 @@ static const struct {
 };
 /* clang-format on */
 
+/* The replies to these reads depend on the process: on its order of elements, its record of uses or
+ * its way of storing a value. Nothing pairs two replies to HKEYS and HVALS but that order. */
+static const char *const reads_of_primary[] = {
+    "hscan",    "sscan",   "zscan",    "hkeys",       "hvals",      "touch",
+    "object",   "memory",  "dump",     "xinfo",       "pfcount",    "sort_ro",
+    "xpending", "bf.info", "bf.debug", "bf.scandump", "json.debug", "ft.explainkey",
+};
+
+static bool takes_any_copy(const struct command_entry *entry)
+{
+    uint32_t others = CMD_WRITE | CMD_MAY_REPLICATE | CMD_BLOCKING | CMD_RUNS | CMD_NAMES_INDEX |
+                      CMD_FINDS_KEYS | CMD_ADMIN;
+    if ((entry->flags & (CMD_READ | others)) != CMD_READ || entry->key_shape == KEYS_ABSENT)
+        return false;
+    const char *name = (entry->parent != NULL ? entry->parent : entry)->command->name;
+    for (size_t i = 0; i < COUNT_OF(reads_of_primary); i++)
+        if (strcmp(reads_of_primary[i], name) == 0) return false;
+    return true;
+}
+
 const char *route_row_name(size_t index)
 {
     return index < COUNT_OF(rows) ? rows[index].name : NULL;
 }
 
-struct command_route route_decide(const struct command_entry *entry)
+static struct command_route find_route(const struct command_entry *entry)
 {
     struct command_route route = { .kind = ROUTE_HERE, .is_known = true };
     for (size_t i = 0; i < COUNT_OF(rows); i++) {
@@ -175,5 +195,12 @@ struct command_route route_decide(const struct command_entry *entry)
     if (route.kind == ROUTE_KEYS || route.kind == ROUTE_HERE) route.queued = QUEUED_AT_PRIMARY;
     if (route.kind == ROUTE_CONNECTION) route.queued = QUEUED_HERE;
     route.is_cache = route.kind == ROUTE_KEYS && flags & CMD_READ && !(flags & CMD_RUNS);
+    return route;
+}
+
+struct command_route route_decide(const struct command_entry *entry)
+{
+    struct command_route route = find_route(entry);
+    route.takes_any_copy = route.kind == ROUTE_KEYS && takes_any_copy(entry);
     return route;
 }

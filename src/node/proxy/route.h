@@ -66,9 +66,10 @@ struct command_route {
     bool has_path;    /* the last argument is no key, and every part gets it */
     /* The command changes how a primary runs later ones, but the primary cannot run it. */
     bool changes_hop;
-    bool is_cache;   /* the command is allowed in a transaction that is split by slot */
-    bool has_source; /* the first argument is a script */
-    bool has_digest; /* the first argument is a script's digest */
+    bool is_cache;       /* the command is allowed in a transaction that is split by slot */
+    bool has_source;     /* the first argument is a script */
+    bool has_digest;     /* the first argument is a script's digest */
+    bool takes_any_copy; /* the command only reads keys, and any copy gives the same reply */
     bool is_known;
 };
 

@@ -49,6 +49,8 @@ struct served {
      * request waits and is retried. */
     uint64_t sourceless_reply;
     uint64_t digest, tenure;
+    bool is_for_replica;
+    struct read_wait read_wait;
     /* The next request is a part of a gather. The other fields mean nothing otherwise. */
     struct {
         bool is_next, is_shared;
@@ -209,6 +211,7 @@ static void take_state(struct node *node, struct served *served, const struct ho
         begin_client(node, session);
     }
     const struct acl_user *user = acl_users_find(&engine_acl(node->engine)->users, state->user);
+    served->is_for_replica = state->is_for_replica;
     served->part.is_next = state->is_part;
     served->part.is_shared = state->is_shared;
     served->part.slot = state->has_slot ? state->slot : PART_NO_SLOT;
@@ -241,7 +244,7 @@ static void take_state(struct node *node, struct served *served, const struct ho
     served->why_not = NULL;
     served->has_had_state = true;
     /* What follows a part's state must not take the fast path, since it may only be a part. */
-    set_flag(session, SESSION_INTERCEPTED, state->is_part);
+    set_flag(session, SESSION_INTERCEPTED, state->is_part || state->is_for_replica);
 }
 
 static void invalidate(struct output *into, const struct bytes *keys, size_t count)
@@ -364,23 +367,6 @@ static bool take_message(struct node *node, struct served *served,
 
 /* ---- requests ------------------------------------------------------------------------------ */
 
-static bool has_slot(const struct permit *permit, unsigned slot, bool may_be_leaving)
-{
-    uint8_t verdict = permit->verdicts[slot];
-    return verdict == SLOT_SERVED || (may_be_leaving && verdict == SLOT_MIGRATING_AWAY);
-}
-
-static uint64_t digest_of(const struct permit *permit, bool may_be_leaving)
-{
-    uint64_t digest = 0;
-    for (unsigned first = 0, end = 0; first < SLOT_COUNT; first = end) {
-        bool has_run = has_slot(permit, first, may_be_leaving);
-        while (end < SLOT_COUNT && has_slot(permit, end, may_be_leaving) == has_run) end++;
-        if (has_run) digest = slots_digest_add(digest, first, end);
-    }
-    return digest;
-}
-
 /* Whether the command would show keys of slots that this node does not serve. A former owner keeps
  * the keys of a slot until it has saved that it has lost the slot, so KEYS and DBSIZE through the
  * proxy would count them twice. For INFO, all databases are checked. */
@@ -418,7 +404,7 @@ static const char *why_not_run(const struct call *call, const struct served *ser
         if (flags & CMD_RUNS && permit->is_cluster_down) return "the cluster is down";
     }
     if (served->digest != 0 &&
-        (served->digest != digest_of(permit, false) || shows_foreign_keys(call, permit)))
+        (served->digest != permit_served_digest(permit) || shows_foreign_keys(call, permit)))
         return "slots are moving";
     bool is_scan =
         intercept->has_slot && call->entry != NULL && call->entry->flags & CMD_FINDS_KEYS;
@@ -494,28 +480,60 @@ static enum offer not_run(struct call *call, enum frame_type type, struct bytes 
     return OFFER_TAKEN;
 }
 
-/* ---- parts of gathers ---------------------------------------------------------------------- */
+/* ---- reads at a replica -------------------------------------------------------------------- */
 
-/* A slot that leaves key by key still counts, since the gather's caller also asks its target. */
-static const struct owned_slots *owned_slots(struct proxy *proxy, const struct permit *permit)
+static enum offer return_read(struct call *call, enum read_return why)
 {
-    struct owned_slots *owned = &proxy->owned;
-    if (owned->is_known && owned->generation == permit->generation) return owned;
-    *owned = (struct owned_slots){ .digest = digest_of(permit, true),
-                                   .generation = permit->generation,
-                                   .is_known = true };
-    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
-        if (has_slot(permit, slot, true)) slot_set_add(&owned->slots, slot);
-    return owned;
+    read_index_count_return(node_of(call), why);
+    return not_run(call, FRAME_NOT_RUN, bytes_text(read_return_row(why).text));
 }
+
+static enum offer confirm_read(struct call *call, struct served *served)
+{
+    enum read_return why = RETURN_NONE;
+    enum offer offer = read_index_admit(call, &served->read_wait, &why);
+    return offer == OFFER_DECLINED ? return_read(call, why) : offer;
+}
+
+/* `route` is NULL for a request that this node would refuse. Its primary may judge otherwise. */
+static enum offer offer_read(struct call *call, struct served *served,
+                             const struct command_route *route, struct refusal *refusal)
+{
+    struct node *node = node_of(call);
+    if (served->why_not != NULL) return not_run(call, FRAME_NOT_RUN, bytes_text(served->why_not));
+    if (route == NULL || !route->takes_any_copy || call->session->flags & SESSION_MULTI)
+        return not_run(call, FRAME_NOT_RUN, BYTES_EMPTY);
+    /* The proxy's subscribers hear only primaries. */
+    if (node->config->notify_keyspace_events & CONFIG_NOTIFY_KEYMISS)
+        return return_read(call, RETURN_STATE);
+    struct slot_keys keys = refusal_slot_of_call(call);
+    if (keys.slot < 0 || keys.is_crossing ||
+        !slot_set_has(&owned_slots(node)->slots, (unsigned)keys.slot))
+        return return_read(call, RETURN_SLOTS);
+    refusal->slot = keys.slot;
+    enum offer offer = confirm_read(call, served);
+    node->traffic.replica_reads.keys_served += offer == OFFER_CONFIRMED;
+    return offer;
+}
+
+/* ---- parts of gathers ---------------------------------------------------------------------- */
 
 const struct slot_set *gather_owned_slots(const struct call *call)
 {
     struct node *node = node_of(call);
-    const struct slot_set *slots = &owned_slots(node->proxy, engine_permit(call->engine))->slots;
+    const struct slot_set *slots = &owned_slots(node)->slots;
     COVERAGE_MARK("part-at-undecided-source",
-                  memcmp(slots, cluster_peer_slots(node->cluster, 0), sizeof(*slots)) != 0);
+                  !node_is_replica(node) &&
+                      memcmp(slots, cluster_peer_slots(node->cluster, 0), sizeof(*slots)) != 0);
     return slots;
+}
+
+static bool has_slots_of_part(struct node *node, const struct served *served)
+{
+    const struct owned_slots *owned = owned_slots(node);
+    int32_t slot = served->part.slot;
+    return (slot == PART_NO_SLOT || slot_set_has(&owned->slots, (unsigned)slot)) &&
+           (served->digest == 0 || served->digest == owned->digest);
 }
 
 /* A part has no keys, so the engine does not check it as it would a GET. */
@@ -534,11 +552,7 @@ static const char *why_part_waits(const struct call *call, const struct served *
     if (call->now_ms < wait_until_ms(call->engine, WAIT_FAILOVER))
         return "the primary is being replaced";
     if (TEST_HOOK(node->proxy->plant == PROXY_PLANT_PART_WITH_OTHER_SLOTS)) return NULL;
-    int32_t slot = served->part.slot;
-    if (slot != PART_NO_SLOT && !has_slot(permit, (unsigned)slot, true)) return "slots are moving";
-    if (served->digest != 0 && served->digest != owned_slots(node->proxy, permit)->digest)
-        return "slots are moving";
-    return NULL;
+    return has_slots_of_part(node, served) ? NULL : "slots are moving";
 }
 
 /* A part reaches its row only through offer_part, which has checked it in this slice. */
@@ -557,8 +571,20 @@ void gather_send_back(struct call *call, const char *why)
     send_back(call->engine, call->session, FRAME_NOT_RUN, bytes_text(why));
 }
 
+bool gather_is_at_replica(const struct call *call)
+{
+    const struct served *served = call->session->intercept.state;
+    return served->is_for_replica;
+}
+
+void gather_leave_to_primary(struct call *call)
+{
+    read_index_count_return(node_of(call), RETURN_INDEX);
+    send_back(call->engine, call->session, FRAME_NOT_RUN, FRAME_WHY_INDEX);
+}
+
 /* The rules for a part's user are laxer than those of proxy-port, so they open no other command. */
-static enum offer offer_part(struct call *call, const struct served *served)
+static enum offer offer_part(struct call *call, struct served *served)
 {
     struct session *session = call->session;
     if (call->entry != NULL && !bytes_starts_with(bytes_text(call->command->name), BYTES("ft._")))
@@ -566,7 +592,8 @@ static enum offer offer_part(struct call *call, const struct served *served)
     const char *why_not = served->why_not;
     if (why_not == NULL) why_not = engine_permit(call->engine)->not_admitting;
     /* This comes before the engine's checks, which would answer a write with READONLY. */
-    if (why_not == NULL && call->entry != NULL && served->part.error == NULL)
+    if (why_not == NULL && call->entry != NULL && served->part.error == NULL &&
+        !served->is_for_replica)
         why_not = why_part_waits(call, served);
     if (why_not != NULL) return not_run(call, FRAME_NOT_RUN, bytes_text(why_not));
     if (served->part.error != NULL) {
@@ -576,12 +603,15 @@ static enum offer offer_part(struct call *call, const struct served *served)
     }
     if (served->part.is_shared && call_yielded_state(call) != NULL)
         return not_run(call, FRAME_NOT_RUN, FRAME_WHY_SLOW);
-    return OFFER_DECLINED;
+    if (!served->is_for_replica || call->entry == NULL) return OFFER_DECLINED;
+    if (call->entry->flags & CMD_WRITE) return close_misused(call);
+    if (!has_slots_of_part(node_of(call), served)) return return_read(call, RETURN_SLOTS);
+    return confirm_read(call, served);
 }
 
 /* ---- the offer ----------------------------------------------------------------------------- */
 
-static enum offer offer(struct call *call, bool is_valid, struct refusal *refusal)
+static enum offer decide(struct call *call, bool is_valid, struct refusal *refusal)
 {
     struct session *session = call->session;
     struct served *served = session->intercept.state;
@@ -601,6 +631,7 @@ static enum offer offer(struct call *call, bool is_valid, struct refusal *refusa
     if (session->intercept.origin == ORIGIN_FEED ||
         (route != NULL && route->kind < ROUTE_INFO && !route_is_sent(route)))
         return close_misused(call);
+    if (served->is_for_replica) return offer_read(call, served, route, refusal);
     /* Queue a command inside MULTI without checks or a reply: the proxy has already sent QUEUED to
      * the client. Everything is checked at EXEC, which alone gets a reply. */
     if (session->flags & SESSION_MULTI &&
@@ -615,6 +646,14 @@ static enum offer offer(struct call *call, bool is_valid, struct refusal *refusa
     const struct bytes *digest = lacks_source ? NULL : find_missing_script(node, call);
     if (digest != NULL) return not_run(call, FRAME_NO_SCRIPT, *digest);
     return route->kind == ROUTE_WAIT ? offer_wait(node, call, served) : OFFER_DECLINED;
+}
+
+static enum offer offer(struct call *call, bool is_valid, struct refusal *refusal)
+{
+    struct served *served = call->session->intercept.state;
+    enum offer offer = decide(call, is_valid, refusal);
+    if (offer != OFFER_WAITS) read_index_pass(call, &served->read_wait);
+    return offer;
 }
 
 /* ---- the life of a hop --------------------------------------------------------------------- */
@@ -656,6 +695,7 @@ static void destroy(struct engine *engine, struct session *session)
     struct node *node = engine_host(engine);
     struct served *served = session->intercept.state;
     list_remove(&served->link);
+    list_remove(&served->read_wait.link);
     node->proxy->served_count--;
     memory_free(served);
 }
@@ -673,7 +713,8 @@ static const struct interceptor interceptor = {
 void served_adopt(struct node *node, struct session *session, enum hop_trust trust)
 {
     struct served *served = memory_alloc(sizeof(*served));
-    *served = (struct served){ .session = session, .trust = trust };
+    *served = (struct served){ .session = session, .trust = trust, .read_wait.session = session };
+    list_link_init(&served->read_wait.link);
     list_append(&node->proxy->served, &served->link);
     node->proxy->served_count++;
     session->intercept =

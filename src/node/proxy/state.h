@@ -5,11 +5,13 @@
 #include "base/heap.h"
 #include "base/test_hooks.h"
 #include "cluster/codec/types.h"
+#include "node/core/read_counts.h"
 #include "node/core/shell.h"
 #include "node/proxy/pipeline.h"
 #include "node/proxy/plant.h"
 #include "node/proxy/route.h"
 #include "node/relay/verdict.h"
+#include "repl/read_index.h"
 #include "resp/read.h"
 
 /* The buffer size for a text that says why a hop or a request has failed: a clause in lower case,
@@ -102,6 +104,14 @@ struct proxy_peer {
     struct proxy_hop *probe; /* a hop that only tests whether the node answers; or NULL */
     struct refusals refusals;
 
+    /* For copies.c. The pointers are borrowed, and renewed with each review of the members. */
+    struct proxy_peer *first_replica, *next_replica; /* those that may be asked for reads */
+    struct proxy_peer *primary;                      /* of such a replica; else NULL */
+    bool is_in_zone;                                 /* of this node */
+    size_t outstanding_count; /* the requests from here that it has, unless they block */
+    time_ms busy_ms;          /* since when it has had any */
+    time_ms skipped_until_ms; /* it has sent a read back */
+
     unsigned slot_count, first_slot;
     uint64_t digest;            /* a hash of the set of slots that the node owns */
     struct shard_tenure tenure; /* the node's last period as a primary with slots (its tenure) */
@@ -175,6 +185,10 @@ struct proxy_hop {
     size_t arriving_size; /* of a pooled hop: its part of the gathers' `reply_bytes` */
     bool is_pooled;       /* the parts in `sent` are those of pool.h */
     bool is_watching;
+    /* The number of the primary in whose place the member was sent the last request; 0: none. */
+    uint64_t stands_for;
+    time_ms chosen_ms;        /* since when a client has had this hop for a replica */
+    size_t outstanding_count; /* of a client's hop: its part of the member's */
     /* The proxy has closed the hop's sending side, so the member ends any blocking command. */
     bool is_ending;
     /* This connection was reused for a new client, and the member at its other end has not been
@@ -212,6 +226,7 @@ struct proxy_client {
      * client, since the client's last reply. */
     unsigned loss_count;
     bool has_changed_settings;
+    bool has_used_replica;
     /* The client has CLIENT TRACKING on, as far as the proxy's connections to the members know. */
     bool is_tracking;
     bool is_sent_away; /* the client is closed after it has been sent the replies that are due */
@@ -281,6 +296,22 @@ struct proxy_gathers {
     size_t reply_bytes; /* of all parts, also of those that have only begun to arrive */
 };
 
+/* A hop's reads at this replica (read_index.c). */
+struct read_wait {
+    struct list_link link; /* in a list of struct proxy_reads, while its first request waits */
+    struct session *session;
+    enum read_return refusal; /* why that request has waited in vain */
+    /* So much of the hop's input had arrived when the question left. It is confirmed unless the
+     * request waits. */
+    size_t covered_size;
+    struct read_answer answer;
+};
+
+struct proxy_reads {
+    struct list unasked, asked; /* of struct read_wait; the second has the outstanding question */
+    time_ms asked_ms;
+};
+
 /* The slots that this node serves in a gather, as of one generation of its permit. */
 struct owned_slots {
     struct slot_set slots;
@@ -327,6 +358,7 @@ struct proxy {
     size_t served_count;
     struct proxy_gathers gathers;
     struct owned_slots owned;
+    struct proxy_reads reads;
 
     time_ms first_quorum_ms; /* when this process first reached a majority of the voters; or 0 */
     bool may_publish;   /* the other nodes know that this process runs, so PUBLISH need not wait */
@@ -337,6 +369,8 @@ struct proxy {
     time_ms warned_ms;
     struct refusal_log refusal_log;
     enum proxy_plant TEST_FIELD(plant);
+    bool TEST_FIELD(
+        prefers_replicas); /* the simulator has too few clients to keep a primary busy */
 };
 
 #endif

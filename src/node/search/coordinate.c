@@ -1,7 +1,7 @@
 /* A query across shards, at the node that its client has reached.
  *
- * The node asks the primaries for their parts and merges those. It uses no index of its own, since
- * a replica's may be behind, and a node without slots has none.
+ * The node asks one copy of each shard for its part, and merges those. It uses no index of its own,
+ * since a replica's may be behind, and a node without slots has none.
  *
  * Keys that move one by one go from the source to the target. So the target is asked for such a
  * slot after the source has answered: a key may then be found twice, but never missed.
@@ -36,6 +36,9 @@ struct coordination {
     bool may_omit;
     bool has_many_owners; /* although the index's name has a hash tag */
     bool has_counted;
+    struct buffer copies; /* that have been asked; all rounds use them */
+    uint64_t query_hash;  /* for paging.c */
+    bool has_asked;
     struct buffer statistics; /* the sums of that round */
     struct buffer windows;    /* of struct member_window; empty until a page has lacked content */
     uint64_t margin;          /* of those */
@@ -74,6 +77,7 @@ void coordination_destroy(struct coordination *coordination)
     search_definition_destroy(coordination->definition);
     memory_free(coordination->gathers);
     memory_free(coordination->parts);
+    buffer_fini(&coordination->copies);
     buffer_fini(&coordination->profiles);
     buffer_fini(&coordination->statistics);
     buffer_fini(&coordination->windows);
@@ -125,6 +129,8 @@ static void ask(struct coordination *coordination, struct call *call, struct byt
     request.argc = (uint32_t)skip + call->argc;
     request.session = call->session;
     request.may_omit = coordination->may_omit;
+    if (request.reach != GATHER_MEMBER && !query_is_info(call))
+        request.copies = &coordination->copies;
     request.is_slow = has_windows || looks_like_knn(call);
     size_t index = coordination->gather_count++;
     coordination->gathers = memory_realloc(coordination->gathers, (index + 1) * sizeof(void *));
@@ -135,6 +141,9 @@ static void ask(struct coordination *coordination, struct call *call, struct byt
 /* Only its owner can tell whether an index whose name suggests one owner has just that one. */
 static void ask_owners(struct coordination *coordination, struct call *call)
 {
+    if (!coordination->has_asked)
+        coordination->query_hash = paging_recall(call, &coordination->copies);
+    coordination->has_asked = true;
     int32_t slot = index_name_slot(call, call_arg(call, 1));
     if (slot >= 0 && !coordination->has_many_owners)
         ask(coordination, call, BYTES(PART_SCOPE_WHOLE),
@@ -177,12 +186,29 @@ static bool is_answer_to(const struct call *call, enum part_kind kind)
            kind == PART_STATISTICS;
 }
 
+/* A replica that cannot get the part of its own shard, as for a user that it may not vouch for, can
+ * still send the client to the primary. */
+static bool redirects(struct call *call)
+{
+    const struct permit *permit = engine_permit(call->engine);
+    int32_t slot = index_name_slot(call, BYTES_EMPTY);
+    if (slot < 0 && !permit->is_sharded) slot = (int32_t)key_slot(call_arg(call, 1));
+    return slot >= 0 && call->session->intercept.origin == ORIGIN_DIRECT &&
+           permit->verdicts[slot] == SLOT_SHARD && !call_slot_is_served(call, (unsigned)slot);
+}
+
+static bool is_about_trust(struct bytes error)
+{
+    return bytes_equal(error, bytes_text(error_gather_untrusted)) ||
+           bytes_equal(error, bytes_text(error_gather_user));
+}
+
 static bool read_part(struct call *call, struct bytes reply, struct query_part *part)
 {
     struct resp_head head;
     bool has_head = resp_head_read(reply, &head) == RESP_READY;
     if (has_head && head.type == RESP_ERROR) {
-        index_reply_error(call, head.text);
+        if (!is_about_trust(head.text) || !redirects(call)) index_reply_error(call, head.text);
         return false;
     }
     if (has_head && head.type == RESP_BULK && head.number >= 0 &&
@@ -201,7 +227,7 @@ static bool read_parts(struct coordination *coordination, struct call *call)
         const struct gather *gather = coordination->gathers[i];
         if (gather_state(gather) == GATHER_FAILED) {
             if (i > 0 && coordination->may_omit) continue;
-            reply_error(call, gather_error(gather));
+            if (!redirects(call)) reply_error(call, gather_error(gather));
             return false;
         }
         size_t count = gather_part_count(gather);
@@ -403,6 +429,7 @@ enum coordination_state coordination_step(struct coordination *coordination, str
             continue;
         }
         if (coordination->gather_count == 1 && ask_targets(coordination, call)) continue;
+        paging_remember(call, coordination->query_hash, buffer_bytes(&coordination->copies));
         if (query_part_kind(call) == PART_AGGREGATION) return merge_aggregation(coordination, call);
         if (query_is_info(call)) reply_info(coordination, call);
         if (query_is_info(call) || reply_rows(coordination, call)) return COORDINATION_ANSWERED;

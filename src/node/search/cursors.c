@@ -6,6 +6,7 @@
 #include "base/number.h"
 #include "cluster/view.h"
 #include "engine/acl/acl.h"
+#include "engine/wait/yield.h"
 #include "node/core/permit.h"
 #include "node/core/state.h"
 #include "node/search/query.h"
@@ -226,7 +227,9 @@ static bool belongs_to(const struct call *call, const struct search_cursor *curs
 static bool redirect_to_cursor(struct call *call, uint64_t id)
 {
     const struct node *node = node_of(call);
-    if (!call_spans_shards(call) || call->session->intercept.origin != ORIGIN_DIRECT) return false;
+    if (!engine_permit(call->engine)->is_cluster || !call_may_yield(call) ||
+        call->session->intercept.origin != ORIGIN_DIRECT)
+        return false;
     size_t index = 0, count = cluster_peer_count(node->cluster);
     while (index < count && node_bits_of(node->cluster, index) != (id & ID_NODE_MASK)) index++;
     if (index == 0 || index == count) return false;

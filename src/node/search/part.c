@@ -18,6 +18,10 @@
  * only so much content: the first for the first pages, which mostly need no second round then. */
 #define EARLY_CONTENT_MAX MIB
 #define LATE_CONTENT_MAX  (64 * KIB)
+/* With more keys to index, or more vectors to scan than this and a tenth of its graphs, a replica
+ * would be slower than a second attempt at its primary. */
+#define REPLICA_STALE_MAX    2000
+#define REPLICA_UNLINKED_MAX 10000
 
 struct shard_part {
     struct search_run *run;   /* owned */
@@ -174,11 +178,26 @@ static bool read_scope(struct call *call, const struct call *inner,
     return true;
 }
 
+/* Under SKIPINITIALSCAN, a copy that has loaded the definition has indexed all keys. */
+static bool suits_replica(const struct catalog_entry *entry)
+{
+    if (entry == NULL || catalog_definition(entry)->skips_initial_scan) return false;
+    struct catalog_stats stats;
+    catalog_stats_read(entry, &stats);
+    const struct graph_totals *graphs = &stats.index.graphs;
+    return !stats.is_backfilling && stats.stale_count <= REPLICA_STALE_MAX &&
+           graphs->unlinked_count <= MAX(REPLICA_UNLINKED_MAX, graphs->node_count / 10);
+}
+
 /* False: the call is answered. */
 static bool begin(struct call *call, struct call *inner, struct shard_part *part)
 {
     if (query_command_of(inner) == READS_NOTHING || !read_style(call, part)) {
         reply_syntax_error(call);
+        return false;
+    }
+    if (gather_is_at_replica(call) && !suits_replica(index_find(inner, call_arg(inner, 1)))) {
+        gather_leave_to_primary(call);
         return false;
     }
     if (index_find(inner, call_arg(inner, 1)) == NULL && indexes_are_awaited(call)) return false;
@@ -190,6 +209,7 @@ static bool begin(struct call *call, struct call *inner, struct shard_part *part
     profile_begin_slice(&part->profile);
     part->run = query_run_create(inner, entry, &part->style, part->slots.bits, &part->page);
     if (part->run == NULL) return false;
+    if (gather_is_at_replica(call)) search_run_fix_clock(part->run, call->wall_ms);
     part->only_counts = part->only_counts && search_run_count_terms(part->run);
     search_run_set_statistics(part->run, call_arg(call, 5));
     if (has_windows(call)) search_run_leave_uncounted(part->run);
@@ -286,7 +306,14 @@ static enum run_state step(struct call *call, struct call *inner, struct shard_p
     if (part->run == NULL && !begin(call, inner, part)) return RUN_FAILED;
     if (!has_slots(call, part) || !has_same_moves(call, part)) return RUN_FAILED;
     enum run_state state = query_advance(inner, part->run, part->style.timeout_ms);
-    return state == RUN_DONE && !reply_result(call, inner, part) ? RUN_MORE : state;
+    if (state == RUN_WAITS && gather_is_at_replica(call)) {
+        gather_leave_to_primary(call);
+        return RUN_FAILED;
+    }
+    if (state != RUN_DONE) return state;
+    if (!reply_result(call, inner, part)) return RUN_MORE;
+    node_of(call)->traffic.replica_reads.queries_served += gather_is_at_replica(call);
+    return RUN_DONE;
 }
 
 void ft_part(struct call *call)

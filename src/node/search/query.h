@@ -3,6 +3,7 @@
  *   query          the commands, and where they are answered
  *   query_steps    finding the index, reading the request, and running a slice
  *   coordinate     asking the shards for their parts, and replying with the merge
+ *   paging         keeping a client's later pages on the same copies
  *   part           FT._PART, by which a shard gives its part
  *   cursors        the memory and the cursors of aggregations
  *   reply_*        the replies */
@@ -87,6 +88,12 @@ struct shard_profiles {
 };
 /* The profiles of the parts that a profiled query was answered from. NULL has none. */
 struct shard_profiles coordination_profiles(const struct coordination *coordination);
+
+/* ---- paging.c. The copies are those of struct gather_request ---- */
+
+/* For a later page, adds the copies of the earlier one. Returns the hash for paging_remember. */
+uint64_t paging_recall(const struct call *call, struct buffer *copies);
+void paging_remember(const struct call *call, uint64_t hash, struct bytes copies);
 
 /* ---- part.c ----
  *

@@ -1,6 +1,5 @@
-/* What a primary in a pair tells of its data: heartbeats (repl/pair_heartbeat.h), the record of its
- * slots in the stream, and at the standby, that it has all writes of a cluster that yields. */
-#include "base/number.h"
+/* What a primary in a pair tells of its data: heartbeats (repl/pair_heartbeat.h), and at the
+ * standby, that it has all writes of a cluster that yields. */
 #include "node/aof/aof.h"
 #include "node/bus/bus.h"
 #include "node/core/commit.h"
@@ -19,25 +18,6 @@ const char *heartbeats_why_not_fed(const struct node *node)
 {
     if (node->cluster != NULL && is_copied(node) && own_shard_is_served(node)) return NULL;
     return "NOMASTERLINK Can't SYNC: this node is no serving primary of an active cluster";
-}
-
-/* Each history gets the record before its first write. The predecessor may have lost slots just
- * before it failed, and left their keys to be deleted here. */
-void heartbeats_write_slots(struct node *node)
-{
-    if (node_is_replica(node)) return;
-    uint64_t slots = own_slots_at_rest(node);
-    const char *history = backlog_lineage(node->backlog)->id;
-    if (slots == node->standby->heartbeats.slots &&
-        memcmp(history, node->standby->heartbeats.history, REPL_ID_SIZE) == 0)
-        return;
-    node->standby->heartbeats.slots = slots;
-    memcpy(node->standby->heartbeats.history, history, REPL_ID_SIZE);
-    char word[sizeof(STREAM_SLOTS_PREFIX) + NUMBER_TEXT_MAX] = STREAM_SLOTS_PREFIX;
-    size_t size = strlen(word);
-    size += number_print_unsigned(slots, word + size);
-    struct bytes words[] = { BYTES("PING"), bytes_of(word, size) };
-    backlog_append_control(node->backlog, COUNT_OF(words), words);
 }
 
 static void send_if_due(struct node *node)

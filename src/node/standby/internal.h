@@ -3,7 +3,7 @@
  *   standby.c     the service, its view, and CLUSTER STANDBY
  *   leader.c      the consensus leader fetches the other cluster's role and slot map; CHECK
  *   role.c        a primary begins and ends to copy the active cluster
- *   heartbeats.c  what a primary tells of its data: heartbeats, the record of its slots, a yield
+ *   heartbeats.c  what a primary tells of its data: heartbeats, and a yield
  *   link.c        a standby's primary checks whom it has reached, before it asks for a sync
  *   replace.c     what must happen before a full sync replaces a standby's data
  *   keep.c        whether a standby's shard keeps its copy and stops: the facts, and the result
@@ -19,6 +19,7 @@
 #include "cluster/view.h"
 #include "node/core/events.h"
 #include "node/core/state.h"
+#include "node/migrate/slot_marks.h"
 #include "node/repl/follow.h"
 #include "node/standby/site.h"
 #include "repl/pair_skew.h"
@@ -63,8 +64,6 @@ struct standby {
     struct {
         time_ms sent_ms;
         uint64_t sent_yield;
-        uint64_t slots;             /* the digest that this node has last written to the stream */
-        char history[REPL_ID_SIZE]; /* the replication id of that stream */
         char aux[PAIR_HEARTBEAT_TEXT_MAX];
     } heartbeats;
 
@@ -120,10 +119,8 @@ static inline bool standby_has_yield(const struct node *node)
 
 /* ---- own_site.c ---- */
 
-/* Returns the digest of the slots that this node owns. own_slots_at_rest returns PAIR_SLOTS_MOVING
- * instead while a slot is open or being imported. */
+/* Like slots_digest. A change also renews the copy of the slots in `struct standby`. */
 uint64_t own_slots(const struct node *node);
-uint64_t own_slots_at_rest(const struct node *node);
 /* Returns the time of the newest loss that this cluster has recorded in those slots, or 0. */
 time_ms own_loss_ms(const struct node *node);
 /* Returns when this node's present replication id began, to the precision of the cron. */
@@ -175,7 +172,6 @@ void link_cron(struct node *node);
 /* ---- heartbeats.c ---- */
 
 const char *heartbeats_why_not_fed(const struct node *node);
-void heartbeats_write_slots(struct node *node);
 void heartbeats_turn(struct node *node);
 /* Closes a standby's links if this node is not the one to be copied any more. */
 void heartbeats_drop_links(struct node *node);

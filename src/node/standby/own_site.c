@@ -16,22 +16,12 @@
 uint64_t own_slots(const struct node *node)
 {
     struct standby *standby = node->standby;
-    const struct slot_set *slots = cluster_peer_slots(node->cluster, 0);
-    if (standby->slots_digest == 0 || memcmp(slots, &standby->slots, sizeof(*slots)) != 0) {
-        standby->slots = *slots;
-        standby->slots_digest = crc64(0, bytes_of(slots, sizeof(*slots))) | 1;
+    if (standby->slots_digest != slots_digest(node)) {
+        standby->slots = *cluster_peer_slots(node->cluster, 0);
+        standby->slots_digest = slots_digest(node);
         standby->shape_revision = 0;
-        standby->heartbeats.history[0] = '\0';
     }
     return standby->slots_digest;
-}
-
-uint64_t own_slots_at_rest(const struct node *node)
-{
-    struct cluster_status status;
-    cluster_status(node->cluster, &status);
-    bool imports = !list_is_empty(&node->migrations->jobs.imports);
-    return imports || status.import_or_migration_open ? PAIR_SLOTS_MOVING : own_slots(node);
 }
 
 /* Nearly every failover under load leaves the record of a rollback, and that must not stop the
@@ -66,7 +56,7 @@ uint64_t own_yield(const struct node *node)
 struct pair_heartbeat own_heartbeat(const struct node *node)
 {
     struct pair_heartbeat heartbeat = { .mark = node->standby->pair.mark,
-                                        .slots = own_slots_at_rest(node),
+                                        .slots = slots_digest_at_rest(node),
                                         .loss_ms = own_loss_ms(node),
                                         .yield = own_yield(node),
                                         .eviction = own_eviction(node),

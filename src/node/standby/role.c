@@ -84,7 +84,7 @@ static void take_record(struct node *node, const struct pair_record *pair)
     if (pair_is_copied(old) && pair->role == PAIR_STANDBY) engine_send_waiting_away(node->engine);
     if (old->mark != pair->mark) node->standby->told_stop_ms = 0;
     *old = *pair;
-    node->before_records = pair->role != PAIR_NONE ? heartbeats_write_slots : NULL;
+    slot_marks_switch(node, MARKS_FOR_STANDBY, pair->role != PAIR_NONE);
     node->follow->yield = 0;
 }
 

@@ -212,7 +212,7 @@ static enum err standby_open(struct node *node, char *why)
     node->standby->pair = *cluster_pair(node->cluster);
     note_own_data(node);
     node->is_standby = node->standby->owes_new_id = pair_refuses_writes(&node->standby->pair);
-    if (node->standby->pair.role != PAIR_NONE) node->before_records = heartbeats_write_slots;
+    slot_marks_switch(node, MARKS_FOR_STANDBY, node->standby->pair.role != PAIR_NONE);
     return ERR_NONE;
 }
 

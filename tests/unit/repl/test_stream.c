@@ -93,6 +93,41 @@ START_TEST(the_epoch_of_a_foreign_stream_is_neither_taken_nor_passed_on)
 }
 END_TEST
 
+#define ANSWER(number)                                                                             \
+    "*5\r\n$8\r\nREPLCONF\r\n$8\r\neir-read\r\n$1\r\n" number "\r\n$2\r\n77\r\n$3\r\n500\r\n"
+#define OTHER_SLOTS "*2\r\n$4\r\nPING\r\n$11\r\neir-slots:9\r\n"
+
+START_TEST(an_answer_counts_behind_the_writes_before_it_and_for_its_own_question)
+{
+    struct read_index *index = &stream.read_index;
+    struct buffer story = { 0 };
+    index->question = 2;
+    stream_feed(&stream, BYTES(ANSWER("1") SET_A ANSWER("2") OTHER_SLOTS));
+    ck_assert_int_eq(stream_next(&stream), STREAM_COMMAND);
+    ck_assert(!read_index_is_answered(index));
+    stream_done(&stream);
+    run_all(&story);
+    ck_assert(read_index_is_answered(index));
+    ck_assert(index->answer.digest == 77 && index->answer.wall_ms == 500);
+    ck_assert_uint_ne(index->answer.void_count, index->void_count);
+    ck_assert_int_eq(applied(), sizeof(SET_A OTHER_SLOTS) - 1);
+    ck_assert_uint_eq(story.size, 0);
+}
+END_TEST
+
+START_TEST(an_answer_on_a_link_that_has_ended_confirms_nothing)
+{
+    struct buffer story = { 0 };
+    stream.read_index.question = 1;
+    stream_feed(&stream, BYTES(ANSWER("1")));
+    read_index_end_link(&stream.read_index);
+    run_all(&story);
+    ck_assert(read_index_is_answered(&stream.read_index));
+    ck_assert_uint_eq(stream.read_index.answer.digest, 0);
+    ck_assert_uint_eq(story.size, 0);
+}
+END_TEST
+
 /* As run_all, with all that comes in runs taken so, up to `most` requests of each. */
 static void run_in_runs(struct buffer *story, uint32_t most)
 {
@@ -337,6 +372,8 @@ int main(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, commands_come_with_database_and_offset);
     tcase_add_test(tcase, the_epoch_of_a_foreign_stream_is_neither_taken_nor_passed_on);
+    tcase_add_test(tcase, an_answer_counts_behind_the_writes_before_it_and_for_its_own_question);
+    tcase_add_test(tcase, an_answer_on_a_link_that_has_ended_confirms_nothing);
     tcase_add_test(tcase, it_does_not_matter_how_the_bytes_are_split);
     tcase_add_test(tcase, runs_tell_the_same_story);
     tcase_add_test(tcase, what_is_torn_is_no_part_of_a_run);

@@ -648,10 +648,19 @@ function persistenceOf({ details }, model) {
 // What a node that is not well has to add to its state.
 function troubleOf(node, model) {
   const { time } = model.status;
-  if (!node.down_since) return node.stats?.problem;
+  if (!node.down_since) return node.stats?.problem || returnsOf(node.stats);
   return `${node.state === "down" ? "Down" : "No answer"} since ${when(node.down_since, time)} ` +
     `(${duration(time - node.down_since)})`;
 }
+
+function loadOf(stats) {
+  const served = stats.reads_served_per_s;
+  return [amount(stats.commands_per_s), served > 0 && [" ", h("small",
+    { title: "Reads that other nodes have forwarded to this replica" }, `${amount(served)} reads`)]];
+}
+
+const returnsOf = stats => stats?.why_returned &&
+  `Sends ${amount(stats.reads_returned_per_s)} reads a second back: ${stats.why_returned}`;
 
 function roleOf(node, shard, model) {
   if (node.role === "witness") return "Witness";
@@ -683,7 +692,7 @@ function nodeRows(node, shard, model) {
       figure("lag", lagOf(node)),
       figure("memory", reported(memoryOf)),
       figure("keys", reported(() => amount(stats.keys))),
-      figure("load", reported(() => amount(stats.commands_per_s))),
+      figure("load", reported(loadOf)),
       figure("files", reported(() => persistenceOf(stats, model)))),
     trouble && h(`tr.problem.${level}`, {}, h("td", { colspan: COLUMN_COUNT }, trouble)),
   ];

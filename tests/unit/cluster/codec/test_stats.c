@@ -2,12 +2,13 @@
 #include "cluster/codec/stats.h"
 #include "lib/unit.h"
 
-TEST_LOOP(the_page_port_the_standby_and_the_indexes_are_independent, 0, 8)
+TEST_LOOP(the_page_port_the_standby_the_indexes_and_the_reads_are_independent, 0, 16)
 {
     struct node_stats read, sent = { .has_standby = _i & 1 };
     sent.details.page_port = _i & 2 ? 9121 : 0;
     sent.indexes = _i & 4 ? BYTES("shares") : BYTES_EMPTY;
     if (sent.has_standby) sent.standby = (struct standby_stats){ 4, true, 500, "full", "refused" };
+    if (_i & 8) sent.reads = (struct read_stats){ 7, 3, "late" };
     struct buffer message = { 0 };
     struct bytes events;
     stats_write_answer(&sent, BYTES(""), &message);
@@ -19,6 +20,9 @@ TEST_LOOP(the_page_port_the_standby_and_the_indexes_are_independent, 0, 8)
     ck_assert_uint_eq(read.standby.age_ms, sent.standby.age_ms);
     ck_assert_str_eq(read.standby.obstacle, sent.standby.obstacle);
     ck_assert_str_eq(read.standby.contact_error, sent.standby.contact_error);
+    ck_assert_uint_eq(read.reads.served_per_s, sent.reads.served_per_s);
+    ck_assert_uint_eq(read.reads.returned_per_s, sent.reads.returned_per_s);
+    ck_assert_str_eq(read.reads.why_returned, sent.reads.why_returned);
     buffer_fini(&message);
 }
 

@@ -82,6 +82,32 @@ TEST(every_row_names_a_command)
     }
 }
 
+/* A new read fails this test until somebody has decided whether all copies reply alike. */
+TEST(these_reads_may_run_on_a_replica)
+{
+    static const char expected[] =
+        "get mget strlen getrange substr getbit bitcount bitpos bitfield_ro lcs xlen xrange "
+        "xrevrange bf.card bf.exists bf.mexists json.arrindex json.arrlen json.get json.mget "
+        "json.objkeys json.objlen json.resp json.type json.strlen exists type ttl pttl "
+        "expiretime pexpiretime sismember smismember scard smembers srandmember sinter "
+        "sintercard sunion sdiff hget hmget hgetall hlen hstrlen hexists hexpiretime "
+        "hpexpiretime hpttl httl hrandfield lindex llen lpos lrange geopos geohash geodist "
+        "geosearch georadius_ro georadiusbymember_ro zcard zscore zmscore zrank zrevrank "
+        "zrandmember zunion zinter zdiff zintercard zrange zrevrange zrangebyscore "
+        "zrevrangebyscore zrangebylex zrevrangebylex zcount zlexcount ";
+    const struct command_table *table = &shell.node->engine->table;
+    struct buffer names = { 0 };
+    for (uint32_t i = 0; i < table->count; i++) {
+        const struct command_entry *entry = table->entries[i];
+        if (route_decide(entry).takes_any_copy) buffer_printf(&names, "%s ", entry->name);
+        for (uint32_t sub = 0; sub < entry->sub_count; sub++)
+            ck_assert(!route_decide(&entry->subs[sub]).takes_any_copy);
+    }
+    ck_assert_msg(bytes_equal(buffer_bytes(&names), bytes_text(expected)), "%.*s", (int)names.size,
+                  names.data);
+    buffer_fini(&names);
+}
+
 /* ---- splitting and merging ---- */
 
 static struct proxy_request *split(const char *const *lines, size_t count)
