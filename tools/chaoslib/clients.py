@@ -64,6 +64,7 @@ def replicas_in(view: bytes) -> set[bytes]:
 class Workload:
     """The state that the clients of one cluster share."""
     slots_per_shard = 2
+    reads_replicas = False  # whether each read is sent while the primary has another
 
     def __init__(self, cluster: Cluster, history: History, rate: float, began: float,
                  confirmation: str | None) -> None:

@@ -4,6 +4,7 @@ round robin.
 Each connection goes to the next node, and lasts for some operations. Every second slot in use holds
 a pinned database (a whole database in one slot). A client cannot tell which primary has answered,
 so its operations are recorded without a config epoch."""
+import contextlib
 import itertools
 from typing import Any
 
@@ -73,6 +74,7 @@ class ProxiedClient(LaneClient):
     """A client of proxy-port with one connection, to the node `owner`. It never repeats a request,
     and stays connected after a MASTERDOWN error."""
     workload: ProxyWorkload
+    companion: Client | None = None  # keeps the primary busy, so that a replica gets the next read
 
     def __init__(self, workload: ProxyWorkload, home: Node, slot: int, seed: int) -> None:
         super().__init__(workload, home, slot, seed)
@@ -88,10 +90,22 @@ class ProxiedClient(LaneClient):
             client.call("CLIENT", "SYNC", "ON")
         client.settimeout(PROXY_TIMEOUT_MS / 1000 + TIMEOUT_SECONDS)
         self.connections[self.owner] = client
+        if self.workload.reads_replicas:
+            self.companion = Client(PROXY_PORT, self.owner.address, timeout=TIMEOUT_SECONDS)
+            self.companion.call("SELECT", self.database)
 
     def disconnect(self) -> None:
         self.close()
         self.connections.clear()
+        if self.companion is not None:
+            self.companion.close()
+        self.companion = None
+
+    def occupy_primary(self, key: object) -> None:
+        """Nobody reads the replies; the connection ends before they fill a buffer."""
+        if self.companion is not None:
+            with contextlib.suppress(OSError):
+                self.companion.send_bytes(encode(*self.workload.place(("TOUCH", key))[1]) * 20)
 
     def operate(self) -> None:
         workload = self.workload
@@ -134,6 +148,8 @@ class ProxiedClient(LaneClient):
         return replies
 
     def request(self, node: Node, is_asking: bool, *words: object) -> tuple[Any, int]:
+        if words[0] in ("GET", "LRANGE"):
+            self.occupy_primary(words[1])
         return self.exchange([words])[0], NO_EPOCH
 
     def write_pipeline(self, key: str) -> None:

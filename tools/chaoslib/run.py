@@ -15,7 +15,7 @@ from .clients import BY_NOTHING, BY_SYNC, LaneClient, Workload
 from .faults import FAULTS, Fault, Scene
 from .history import Episode, History, Incident
 from .network import Network, address_of
-from .nodes import PORT, PRIMARY_PORT, SENTINEL_PORT, Node, Workspace
+from .nodes import NOT_NOW, PORT, PRIMARY_PORT, SENTINEL_PORT, Node, Workspace
 from .observer import Observer
 from .proxy import ProxyWorkload, options_of
 from .search import check_service, prepare_index, search_clients
@@ -48,6 +48,7 @@ class Settings(NamedTuple):
     confirmation: str | None = None  # how writes are confirmed: BY_SYNC, BY_WAIT or BY_NOTHING
     is_proxied: bool = False  # whether the clients connect through proxy-port
     has_search: bool = False  # whether further clients write hashes and search them
+    reads_replicas: bool = False  # whether clients make the nodes prefer replicas
 
     @property
     def sync_copies(self) -> int:
@@ -145,6 +146,8 @@ class Run:
                       for index in range(settings.node_count)]
         self.histories: list[History] = []
         self.mode = "classic"
+        self.replica_reads = {"replica_reads_served": 0, "replica_queries_served": 0}
+        self.last_counts: dict[tuple[Node, str], int] = {}
         self.began = time.monotonic()
 
     def now(self) -> float:
@@ -212,6 +215,7 @@ class Run:
                         self.settings.confirmation)
         auditor, observer = Auditor(workload), Observer(workload)
         searchers: list[LaneClient] = []
+        workload.reads_replicas = self.settings.reads_replicas
         try:
             if self.settings.has_search:
                 prepare_index(cluster, history)
@@ -226,6 +230,7 @@ class Run:
                 while not plan.is_over():
                     observer.reset(shards)
                     time.sleep(CALM_SECONDS)
+                    self.count_replica_reads()
                     shards = self.episode(*plan.take(), shards, auditor, observer)
             auditor.audit(is_last=True)
         except NoRecovery as error:
@@ -269,6 +274,18 @@ class Run:
             auditor.history.episodes.append(Episode(number, fault.name, steps, start, self.now()))
         self.tell("healthy; primaries are %s" % [shard.primary.index for shard in shards])
         return shards
+
+    def count_replica_reads(self) -> None:
+        """A node that is killed takes its last counts along, so the sums are too low."""
+        for node in self.nodes if self.settings.reads_replicas else ():
+            try:
+                fields = node.info("clients")
+            except NOT_NOW:
+                continue
+            for name in self.replica_reads:
+                count, last = int(fields.get("eir_" + name, 0)), self.last_counts.get((node, name), 0)
+                self.replica_reads[name] += count - last if count >= last else count
+                self.last_counts[node, name] = count
 
     def record_crashes(self, history: History) -> None:
         for node in self.nodes:

@@ -3,9 +3,10 @@
 Each write creates a hash of its own, whose field `n` is the write's value. Nothing is deleted, so
 a query for a range of values must return each confirmed write in that range, once. The
 field `v` is a vector that derives from the value, and has a graph on every shard."""
+import contextlib
 import struct
 
-from resp_client import Client, ReplyError, key_in_slot, key_slot
+from resp_client import Client, ReplyError, encode, key_in_slot, key_slot
 
 from .clients import REFUSALS, LaneClient, Operation, Workload, value_of
 from .history import ACKNOWLEDGED, UNKNOWN, History, Nearest, Query, Write, vector_of
@@ -25,6 +26,7 @@ KNN_SHARE = 0.2
 # The width of a query's range. All clients draw from the same values, so few are documents.
 RANGE = 2000
 QUERY_SECONDS = 3.0
+COMPANION_QUERIES = encode("FT.SEARCH", "documents", "*", "LIMIT", 0, 0) * 3
 
 
 def create_index(node: Node) -> None:
@@ -121,10 +123,15 @@ class Searcher(LaneClient):
         super().__init__(workload, home, -2, seed)
         self.ports = ports
 
+    def open(self) -> Client:
+        return Client(self.random.choice(self.ports), self.home.address, timeout=QUERY_SECONDS)
+
     def operate(self) -> None:
         try:
-            with Client(self.random.choice(self.ports), self.home.address,
-                        timeout=QUERY_SECONDS) as client:
+            with self.open() as client, contextlib.ExitStack() as companions:
+                # Their queries keep the primaries busy, so that replicas get the client's.
+                for _ in range(2 if self.workload.reads_replicas else 0):
+                    companions.enter_context(self.open()).send_bytes(COMPANION_QUERIES)
                 (self.ask_nearest if self.random.random() < KNN_SHARE else self.ask_range)(client)
         except NOT_NOW:
             pass

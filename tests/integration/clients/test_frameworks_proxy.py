@@ -1,5 +1,6 @@
 """Unmodified job queues and caches share one address of a sharded cluster, while it scales out and
-in and loses a primary. The address is plain round robin over the proxy-port of all nodes."""
+in and loses a primary. The address is plain round robin over the proxy-port of all nodes,
+which let replicas serve reads."""
 import os
 import subprocess
 
@@ -23,12 +24,12 @@ class Applications(proxies.ProxyCase):
     def form_with_spares(self):
         """Forms a cluster of two shards, and adds four spare nodes. The spares get the highest
         member names, because a scale-in empties the members with the highest names."""
-        self.cluster = self.new_cluster(2, 2)
+        self.cluster = self.new_cluster(2, 2, replica_reads="all")
         for number, node in enumerate(self.cluster.nodes):
             node.options["cluster-member-name"] = "eir-%d" % number
         self.cluster.start()
         for number in range(4, 8):
-            self.join(self.cluster, cluster_member_name="eir-%d" % number)
+            self.join(self.cluster, cluster_member_name="eir-%d" % number, replica_reads="all")
         self.settle(self.cluster)
 
     def owners(self):

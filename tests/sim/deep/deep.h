@@ -65,6 +65,7 @@ struct deep_options {
     /* No background job takes longer than 20 ms, so that the events of a scripted scenario happen
      * in the intended order. */
     bool has_quick_disks;
+    bool reads_replicas;          /* replica-reads is mostly `all`, and replicas get most reads */
     bool is_tight;                /* no full sync has room beside the old data */
     bool offloaded_stands;        /* a planted bug: a replica that has freed them is eligible */
     bool stays_asynchronous;      /* a planted bug: synchronous clients do not send CLIENT SYNC */

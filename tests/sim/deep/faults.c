@@ -222,6 +222,12 @@ const struct fault faults[] = {
       .needs = NEEDS_PROXY | NEEDS_TWO_SHARDS | NEEDS_FIXED_ROLES },
     { "offload",         fault_offload,         .weight = 16, .has_points = true,
       .needs = NEEDS_TIGHT },
+    { "bad-replica",     fault_bad_replica,     .weight = 12,
+      .needs = NEEDS_REPLICA_READS | NEEDS_FIXED_ROLES },
+    { "cut-with-replica", fault_cut_with_replica, .weight = 8,
+      .needs = NEEDS_REPLICA_READS | NEEDS_TWO_REPLICAS },
+    { "move-past-replica", fault_move_past_replica, .weight = 8,
+      .needs = NEEDS_REPLICA_READS | NEEDS_TWO_SHARDS | NEEDS_FIXED_ROLES | NEEDS_CONSENSUS },
     { .name = NULL },
 };
 /* clang-format on */

@@ -57,6 +57,7 @@ enum fault_need {
     /* For a scripted scenario: the clients are paused, and have written nothing. */
     NEEDS_NO_KEYS = 1 << 22,
     NEEDS_TIGHT = 1 << 23, /* replicas must free their old data in a full sync */
+    NEEDS_REPLICA_READS = 1 << 24,
 };
 
 struct fault {
@@ -82,6 +83,9 @@ void fault_expect_service(struct deep *deep, unsigned slot, node_set away);
 /* syncs.c: faults during a slow full sync. */
 void fault_change_shard(struct deep *deep, struct episode *episode);
 void fault_files_of_two_shards(struct deep *deep, struct episode *episode);
+void fault_bad_replica(struct deep *deep, struct episode *episode);
+void fault_cut_with_replica(struct deep *deep, struct episode *episode);
+void fault_move_past_replica(struct deep *deep, struct episode *episode);
 void fault_slow_sync(struct deep *deep, struct episode *episode);
 void fault_offload(struct deep *deep, struct episode *episode);
 void fault_old_history(struct deep *deep, struct episode *episode);

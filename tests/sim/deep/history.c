@@ -150,6 +150,7 @@ static struct deep_options draw_options(struct prng *prng, const struct history_
         .has_credential = plan->has_credential,
         .has_documents = plan->has_documents,
         .has_queries = plan->has_queries,
+        .reads_replicas = plan->reads_replicas,
         .is_tight = plan->is_tight,
         .offloaded_stands = plan->offloaded_stands,
         .restores = plan->restores,
@@ -290,6 +291,7 @@ static void play(struct deep *deep, struct episode *episode, bool reshapes)
         heal_and_audit(deep);
         return;
     }
+    deep->bad_replicas = 0;
     if (deep->options.has_proxy && episode->fault->is_planned) proxy_clients_expect_calm(deep);
     if (reshapes && !(episode->fault->needs & NEEDS_FIXED_ROLES)) reshape_begin(deep, episode);
     episode->primary = look_owner(deep, episode->slot);

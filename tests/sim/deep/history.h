@@ -30,7 +30,7 @@ struct history_plan {
     bool has_proxy;
     bool has_credential;
     bool has_documents;
-    bool has_queries;
+    bool has_queries, reads_replicas;
     bool is_tight, offloaded_stands;
     bool has_sync_clients;
     bool stays_asynchronous;

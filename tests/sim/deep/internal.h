@@ -133,6 +133,7 @@ struct deep {
     uint64_t next_order;
     uint64_t next_wire;
     struct heap events;
+    node_set bad_replicas; /* the fault under way must disturb only the clients of these */
     time_ms failover_ms;      /* when an operator has last ordered one; 0: never */
     time_ms slow_metadata_ms; /* when the last slow save of a metadata file ends */
     struct list wires;

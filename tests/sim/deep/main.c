@@ -47,6 +47,8 @@ static const char usage[] =
     "  --sync            in consensus mode, with synchronous clients: they must be linearizable\n"
     "  --documents       a quarter of the keys are JSON documents\n"
     "  --queries         clients write hashes and search them; with --proxy also through it\n"
+    "  --replica-reads   with --queries or --proxy: replicas get most reads, and faults of their "
+    "own\n"
     "  --tight           replicas free their old data in each full sync, as in a small container\n"
     "  --repeat          run each history twice: the runs must be equal\n"
     "  --reach MARK      fail unless a history reaches this coverage mark; print those that do\n"
@@ -115,6 +117,14 @@ static const struct plant {
       .switch_offset = offsetof(struct history_plan, misses_edits) },
     { "replaced-primary-answers", NULL, "stale row",
       .proxy_plant = PROXY_PLANT_PART_WITHOUT_LEASE },
+    { "earlier-question", NULL, "stale read", .proxy_plant = PROXY_PLANT_EARLIER_QUESTION },
+    { "ahead-of-stream", NULL, "stale read", .proxy_plant = PROXY_PLANT_AHEAD_OF_STREAM },
+    { "confirms-leaseless", NULL, "stale read", .proxy_plant = PROXY_PLANT_CONFIRMS_LEASELESS },
+    { "confirms-undecided", NULL, "stale read", .proxy_plant = PROXY_PLANT_CONFIRMS_UNDECIDED },
+    { "ignores-slot-mark", NULL, "stale read", .proxy_plant = PROXY_PLANT_IGNORES_SLOT_MARK },
+    { "replicas-clock", NULL, "expired early", .proxy_plant = PROXY_PLANT_REPLICAS_CLOCK },
+    { "write-overtakes-read", NULL, "reordered", .proxy_plant = PROXY_PLANT_WRITE_OVERTAKES },
+    { "omits-for-replica", NULL, "short result", .proxy_plant = PROXY_PLANT_OMITS_FOR_REPLICA },
     { "yield-times-out", NULL, "two writers", .cluster_plant = PLANT_YIELD_TIMES_OUT },
     { "yield-ignores-replicas", NULL, "write lost", .cluster_plant = PLANT_YIELD_IGNORES_REPLICAS },
     { "standby-ignores-slots", NULL, "no past state",
@@ -312,6 +322,7 @@ static bool settle_plan(struct run *run)
     unsigned lacks = run->plan.has_sync_clients ? NEEDS_NO_SYNC : NEEDS_SYNC;
     lacks |= run->plan.has_proxy ? NEEDS_NO_SYNC : NEEDS_PROXY;
     if (run->plan.takes_backups) lacks |= NEEDS_NO_BACKUP;
+    if (!run->plan.reads_replicas) lacks |= NEEDS_REPLICA_READS;
     if (!run->plan.is_tight) lacks |= NEEDS_TIGHT;
     if (run->plan.restores) lacks |= NEEDS_ITS_KEYS;
     for (size_t i = 0; faults[i].name != NULL; i++)
@@ -368,6 +379,8 @@ static bool parse(int count, char **words, struct run *run)
             run->plan.has_documents = true;
         else if (strcmp(words[i], "--queries") == 0)
             run->plan.has_queries = true;
+        else if (strcmp(words[i], "--replica-reads") == 0)
+            run->plan.reads_replicas = true;
         else if (strcmp(words[i], "--tight") == 0)
             run->plan.is_tight = true;
         else if (strcmp(words[i], "--repeat") == 0)
@@ -424,6 +437,8 @@ static void print_current(const struct run *run)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --documents");
     if (run->plan.has_queries)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --queries");
+    if (run->plan.reads_replicas)
+        size += snprintf(current + size, sizeof(current) - (size_t)size, " --replica-reads");
     if (run->plan.is_tight)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --tight");
     if (run->plan.restores)

@@ -5,7 +5,7 @@ deep_program = executable('deep', sim_shared,
     'indexes.c', 'ledger.c', 'linear.c', 'listeners.c', 'look.c', 'main.c', 'members.c', 'moves.c',
     'node.c', 'offloads.c', 'operator.c', 'outages.c',
     'proxy_client.c', 'query_client.c', 'query_model.c',
-    'reshape.c', 'restarts.c', 'restoring.c', 'rollbacks.c', 'runs.c', 'scans.c',
+    'replica_reads.c', 'reshape.c', 'restarts.c', 'restoring.c', 'rollbacks.c', 'runs.c', 'scans.c',
     'scripts.c', 'sharing.c', 'sites.c', 'sites_data.c', 'situations.c', 'spills.c', 'standby.c',
     'storm.c',
     'sync_client.c', 'syncs.c', 'trace.c', 'trap.c', 'way_in.c', 'wire.c', 'world.c'),
@@ -218,6 +218,25 @@ foreach plant, kind : {'slot-counted-twice': 'move-slots', 'slot-left-out': 'fir
     'stale-key': 'kill', 'edit-keeps-no-old-value': 'failover',
     'replaced-primary-answers': 'cut-bus'}
   deep_runs += {'finds ' + plant: ['--queries', '--plant', plant, '--only', kind, '--histories', '30']}
+endforeach
+# The same for reads from replicas.
+replica_reads = ['--replica-reads', '--reach', 'read-at-replica']
+deep_runs += {
+  'reads from replicas': replica_reads + ['--proxy', '--histories', '8'],
+  'queries from replicas': replica_reads + ['--queries', '--histories', '8'],
+  'reads and queries from replicas while the shape changes': replica_reads + ['--proxy', '--queries',
+    '--shape', '--histories', '3'],
+  'reads from replicas at the steps of a move': replica_reads + ['--proxy', '--queries', '--only',
+    'move-slots', '--sweep', '83'],
+  'finds omits-for-replica': ['--replica-reads', '--queries', '--plant', 'omits-for-replica', '--only',
+    'bad-replica', '--histories', '30'],
+}
+foreach plant, kind : {'earlier-question': 'bad-replica', 'ahead-of-stream': 'bad-replica',
+    'replicas-clock': 'bad-replica', 'write-overtakes-read': 'bad-replica',
+    'confirms-leaseless': 'cut-with-replica', 'confirms-undecided': 'move-past-replica',
+    'ignores-slot-mark': 'move-past-replica'}
+  deep_runs += {'finds ' + plant: ['--replica-reads', '--proxy', '--plant', plant, '--only', kind,
+    '--histories', '30']}
 endforeach
 # Each of these is found by the script of doubt.c that has its number.
 point = 0

@@ -347,6 +347,11 @@ static struct config *node_shell_config(const struct deep *deep, const struct de
     if (options->has_proxy && shell->membership != FOREIGNER)
         buffer_printf(&text, "proxy-port %d\nproxy-split-databases \"%s\"\n", DEEP_PROXY_PORT,
                       runs_are_split(deep, shell->number, 0) ? "0" : "");
+    if (options->reads_replicas) {
+        static const char *const words[] = { "all", "all", "all", "queries", "all", "all", "no" };
+        buffer_printf(&text, "replica-reads %s\n",
+                      words[(options->seed + shell->number) % COUNT_OF(words)]);
+    }
     if (options->has_credential)
         buffer_append_text(&text, "cluster-secret sesame\ncluster-secret-required no\n");
     if (options->shares) sharing_write_config(shell->number, &text);
@@ -425,6 +430,7 @@ void node_shell_create(struct deep *deep, unsigned who)
     shell->node->follow->discard.plants_silence = deep->options.discards_silently;
     offloads_attach(deep, who);
     shell->node->proxy->plant = deep->options.proxy_plant;
+    shell->node->proxy->prefers_replicas = deep->options.reads_replicas;
     if (deep->options.has_queries) query_clients_attach(deep, shell->node);
     search_set_graph_minimum(shell->node, GRAPH_VECTORS_MIN);
     look_refresh(deep, who);

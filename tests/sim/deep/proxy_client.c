@@ -16,6 +16,9 @@
 /* How long a client may wait for a reply: twice what the longest fault, a failure detection and
  * proxy-timeout need together. */
 #define ANSWER_MS 45000
+/* Less than the clocks of two nodes may differ. */
+#define RENEWAL_MS     600
+#define RENEWED_FORMAT "%s:renewed"
 
 #define PAIR_SCRIPT                                                                                \
     "return {redis.call('append',KEYS[1],ARGV[1]),redis.call('append',KEYS[2],ARGV[2])}"
@@ -35,6 +38,10 @@ enum request_type {
     PUSH,
     BLOCKING_POP,
     SCAN,
+    /* Only with --replica-reads: */
+    WHOLE_GET, /* it must be fresh */
+    RENEWAL,   /* SET of a key with a time to live, followed by RENEWED_GET */
+    RENEWED_GET,
     SELECT,
 };
 
@@ -46,7 +53,13 @@ static const unsigned write_counts[SELECT + 1] = {
 /* The roles of the proxy's clients. The proxy delays a SELECT, or a request for another shard,
  * until earlier requests are answered, which hides most races. So the first two clients use only
  * two neighbouring slots of database 0. */
-enum { ORDINARY_CLIENT, SPLIT_CLIENT, LOCAL_CLIENTS, LATE_CLIENT = LOCAL_CLIENTS };
+enum {
+    ORDINARY_CLIENT,
+    SPLIT_CLIENT,
+    LOCAL_CLIENTS,
+    LATE_CLIENT = LOCAL_CLIENTS,
+    FIRST_READER = 6
+};
 
 /* For each client: the range of request types from which it picks at random, and how many requests
  * it keeps in flight. */
@@ -60,6 +73,10 @@ static const struct habit {
     { APPEND, WAIT, 8 },
     { PUSH, BLOCKING_POP, 2 },
     { SCAN, SCAN, 1 },
+    [FIRST_READER] = { WHOLE_GET, WHOLE_GET, 8 },
+    { WHOLE_GET, WHOLE_GET, 8 },
+    { WHOLE_GET, WHOLE_GET, 1 },
+    { RENEWAL, RENEWED_GET, 1 },
 };
 
 struct plain_request {
@@ -67,6 +84,8 @@ struct plain_request {
     unsigned key;
     unsigned write;       /* the number that identifies the request's first write */
     unsigned replies_due; /* how many replies are still due; the last is the request's result */
+    time_ms sent_ms;
+    unsigned owner; /* of a RENEWAL's slot when it was sent */
 };
 
 struct proxy_client {
@@ -85,12 +104,21 @@ struct proxy_client {
         node_set shard;       /* the shard of the node that ran the write */
     } unwaited[UNWAITED_MAX]; /* the latest writes, which the client's next WAIT covers */
     unsigned unwaited_count;
+    struct {
+        unsigned key, owner;
+        time_ms sent_ms; /* 0: none has been acknowledged */
+    } renewal;
+    struct {
+        unsigned key;
+        size_t size;
+    } last_read;
 };
 
 struct proxy_clients {
     struct proxy_client all[PROXY_CLIENTS];
     struct scan scan;
     bool is_calm;
+    node_set readers_nodes; /* 0: all */
     /* The expected number of elements in the job queues: the count at the last audit, adjusted by
      * the pushes and pops answered since. */
     int64_t queued;
@@ -102,7 +130,8 @@ void proxy_clients_create(struct deep *deep)
     deep->proxy_clients = memory_alloc_zero(sizeof(*deep->proxy_clients));
     for (unsigned i = 0; i < PROXY_CLIENTS; i++) {
         deep->proxy_clients->all[i].number = i;
-        deep_schedule(deep, 1, DEEP_CLIENT_TURN)->who = FIRST_PROXY_CLIENT + i;
+        if (i < FIRST_READER || deep->options.reads_replicas)
+            deep_schedule(deep, 1, DEEP_CLIENT_TURN)->who = FIRST_PROXY_CLIENT + i;
     }
 }
 
@@ -126,6 +155,17 @@ void proxy_clients_expect_calm(struct deep *deep)
     deep->proxy_clients->is_calm = true;
 }
 
+void proxy_clients_gather_readers(struct deep *deep, unsigned who)
+{
+    if (deep->proxy_clients != NULL) deep->proxy_clients->readers_nodes = NODE_BIT(who);
+}
+
+static bool may_use(const struct deep *deep, const struct proxy_client *client, unsigned who)
+{
+    node_set nodes = deep->proxy_clients->readers_nodes;
+    return nodes == 0 || habits[client->number].first != WHOLE_GET || nodes & NODE_BIT(who);
+}
+
 void proxy_clients_audit(struct deep *deep)
 {
     struct proxy_clients *clients = deep->proxy_clients;
@@ -143,11 +183,21 @@ void proxy_clients_audit(struct deep *deep)
     clients->queued = queued;
     clients->pushes_in_doubt = clients->pops_in_doubt = 0;
     clients->is_calm = false;
-    for (unsigned i = 0; i < PROXY_CLIENTS; i++) clients->all[i].unwaited_count = 0;
+    clients->readers_nodes = 0;
+    for (unsigned i = 0; i < PROXY_CLIENTS; i++) {
+        clients->all[i].unwaited_count = 0;
+        clients->all[i].last_read.size = 0;
+        clients->all[i].renewal.sent_ms = 0;
+    }
     buffer_clear(&deep->runs);
 }
 
 /* ---- requests ---- */
+
+static unsigned owner_of(struct deep *deep, unsigned key)
+{
+    return look_owner(deep, deep->ledger->slots[key / KEYS_A_GROUP]);
+}
 
 static void print_pair_script(enum request_type type, struct buffer *text)
 {
@@ -191,6 +241,9 @@ static void print_request(struct deep *deep, const struct plain_request *request
         buffer_printf(text, "SCAN %llu COUNT 4",
                       (unsigned long long)deep->proxy_clients->scan.cursor);
         break;
+    case WHOLE_GET: buffer_printf(text, "GET %s", key); break;
+    case RENEWAL: buffer_printf(text, "SET " RENEWED_FORMAT " x PX %d", key, RENEWAL_MS); break;
+    case RENEWED_GET: buffer_printf(text, "GET " RENEWED_FORMAT, key); break;
     case SELECT: buffer_printf(text, "SELECT %u", ledger_database(key)); break;
     }
     buffer_append_text(text, "\r\n");
@@ -201,7 +254,8 @@ static void add_request(struct deep *deep, struct proxy_client *client, enum req
 {
     struct plain_request *request = &client->requests[client->count++];
     *request = (struct plain_request){ type, key, ledger_write_count(deep->ledger),
-                                       type == TRANSACTION ? 4 : 1 };
+                                       type == TRANSACTION ? 4 : 1, deep->now_ms };
+    if (type == RENEWAL) request->owner = owner_of(deep, key);
     for (unsigned i = 0; i < write_counts[type]; i++)
         runs_expect(deep, ledger_sent(deep, key ^ i, i + 1 < write_counts[type]),
                     wire_find(deep, client->wire));
@@ -217,6 +271,7 @@ static unsigned draw_key(struct deep *deep, const struct proxy_client *client,
         unsigned group = clients_focused(deep) & ~1u;
         key = (prng_chance(&deep->prng, 1, 3) ? group ^ 2 : group) * KEYS_A_GROUP;
     }
+    if (type == RENEWED_GET) return client->renewal.key;
     if (type != SCAN) return key + (unsigned)prng_below(&deep->prng, 2);
     if (scan->cursor == 0) {
         unsigned group = (unsigned)prng_below(&deep->prng, FILLED_GROUPS);
@@ -290,7 +345,7 @@ static void note_closed(struct deep *deep, const struct proxy_client *client)
     if (client->reader == NULL || has_lost_node(deep, client)) return;
     if (deep->nodes[client->target].node->is_stopping) return;
     deep->ledger->counts.proxy_closed++;
-    if (deep->proxy_clients->is_calm)
+    if (deep->proxy_clients->is_calm && !(deep->bad_replicas & NODE_BIT(client->target)))
         deep_violate(deep, "closed: n%u has closed its client p%u during a planned change",
                      client->target, client->number);
 }
@@ -298,7 +353,7 @@ static void note_closed(struct deep *deep, const struct proxy_client *client)
 static void connect_anywhere(struct deep *deep, struct proxy_client *client)
 {
     unsigned who = (unsigned)prng_below(&deep->prng, deep->node_count);
-    if (deep->nodes[who].membership != MEMBER) return;
+    if (deep->nodes[who].membership != MEMBER || !may_use(deep, client, who)) return;
     if (client->number == LATE_CLIENT && prng_chance(&deep->prng, 1, 2)) {
         /* Connects to the slot's owner. Only through that node's own proxy can the client go on
          * writing to a primary that is cut off. */
@@ -328,6 +383,7 @@ void proxy_client_turn(struct deep *deep, unsigned who)
     bool is_closed = wire == NULL || !wire->ends[0].is_open;
     bool is_done =
         client->count == 0 && (clients_are_paused(deep) || prng_chance(&deep->prng, 1, 200));
+    is_done |= !may_use(deep, client, client->target);
     if (is_closed) note_closed(deep, client);
     if (is_closed || is_done || has_lost_node(deep, client) || shell->membership == FOREIGNER) {
         disconnect(deep, client, wire);
@@ -395,6 +451,33 @@ static void take_value(struct deep *deep, const struct proxy_client *client, str
     }
 }
 
+/* The reply does not tell who has served it, so the audit takes the slot's present owner. */
+static void take_whole_value(struct deep *deep, struct proxy_client *client, struct bytes value)
+{
+    const struct plain_request *request = &client->requests[0];
+    unsigned owner = owner_of(deep, request->key);
+    struct author author = owner != DEEP_NOBODY
+                               ? look_author(deep, owner)
+                               : deep->ledger->writers[request->key / KEYS_A_GROUP].author;
+    ledger_read(deep, request->key, author, request->sent_ms, value);
+    if (client->last_read.key == request->key && value.size < client->last_read.size &&
+        deep->ledger->failed == 0)
+        deep_violate(deep, "stale read: p%u has read a value, and then an older one",
+                     client->number);
+    client->last_read.key = request->key;
+    client->last_read.size = value.size;
+}
+
+/* A new owner judges the key by its own clock. */
+static void take_renewed(struct deep *deep, const struct proxy_client *client, bool exists)
+{
+    if (exists || client->renewal.sent_ms == 0 || deep->ledger->failed != 0) return;
+    if (deep->now_ms - client->renewal.sent_ms < RENEWAL_MS / 2 &&
+        owner_of(deep, client->renewal.key) == client->renewal.owner)
+        deep_violate(deep, "expired early: p%u misses a key that it has just renewed",
+                     client->number);
+}
+
 /* Handles an error reply. Returns false if a client that is not cluster-aware must never see this
  * error. */
 static bool take_error(struct deep *deep, struct proxy_client *client,
@@ -419,6 +502,9 @@ static bool take_error(struct deep *deep, struct proxy_client *client,
         resp_value_is_error(error, "IOERR") || exempt_if(EXEMPT_PROXY_UNCONFIRMED, spares_later);
     deep->proxy_clients->pushes_in_doubt += spares_later && request->type == PUSH;
     deep->ledger->counts.proxy_timeouts += has_timed_out;
+    if (has_timed_out && deep->bad_replicas != 0 &&
+        !(deep->bad_replicas & NODE_BIT(client->target)))
+        return false;
     for (unsigned i = 0; i < write_counts[request->type]; i++)
         (may_have_run ? runs_forget : runs_refused)(deep, request->write + i);
     if (request->type == WAIT) client->unwaited_count = 0;
@@ -452,6 +538,15 @@ static bool take_result(struct deep *deep, struct proxy_client *client,
         deep->proxy_clients->queued -= reply->count == 2;
         return reply->count == 2 || reply->type == RESP_NULL;
     case SCAN: scan_take(deep, &deep->proxy_clients->scan, reply); return true;
+    case WHOLE_GET:
+        take_whole_value(deep, client, reply->text);
+        return reply->type == RESP_BULK || reply->type == RESP_NULL;
+    case RENEWAL:
+        client->renewal.key = request->key;
+        client->renewal.owner = request->owner;
+        client->renewal.sent_ms = request->sent_ms;
+        return reply->type == RESP_SIMPLE;
+    case RENEWED_GET: take_renewed(deep, client, reply->type == RESP_BULK); return true;
     case SELECT: return reply->type == RESP_SIMPLE;
     }
     ensure_unreachable();

@@ -6,7 +6,7 @@
 
 #include "sync_client.h"
 
-#define PROXY_CLIENTS      6
+#define PROXY_CLIENTS      10
 #define FIRST_PROXY_CLIENT (FIRST_SYNC_CLIENT + SYNC_CLIENTS)
 
 void proxy_clients_create(struct deep *deep);
@@ -20,6 +20,9 @@ void proxy_clients_expect_calm(struct deep *deep);
 /* Checks that the proxy's clients have lost or duplicated no queue element, if only planned changes
  * have happened, and resets their counts. Call it while the cluster is at rest. */
 void proxy_clients_audit(struct deep *deep);
+
+/* The clients that check the freshness of reads use only this node, until the next audit. */
+void proxy_clients_gather_readers(struct deep *deep, unsigned who);
 
 void proxy_client_received(struct deep *deep, unsigned who, const struct deep_event *event);
 void proxy_client_turn(struct deep *deep, unsigned who);

@@ -170,13 +170,14 @@ static bool knows_one_shard(const struct deep *deep, unsigned who)
 }
 
 /* The node does not say whose query it is, so the moment counts for all that are in flight. */
-static bool on_moment(void *context, time_ms)
+static bool on_moment(void *context, time_ms wall_ms)
 {
     struct deep *deep = context;
     if (deep->nodes[deep->running].membership == FOREIGNER) return true;
     for (unsigned i = 0; i < QUERY_CLIENTS; i++) {
         struct query_client *client = &deep->query_clients->all[i];
-        if (client->awaits_result) model_observe_moment(deep, &client->window, deep->running);
+        if (client->awaits_result)
+            model_observe_moment(deep, &client->window, deep->running, wall_ms);
     }
     return true;
 }
@@ -356,6 +357,7 @@ static void begin_request(struct deep *deep, struct query_client *client)
         if (!is_proxied) who = look_owner(deep, deep->ledger->slots[group]);
     }
     client->query = draw_query(deep);
+    client->query.may_omit = deep->bad_replicas != 0 && !(deep->bad_replicas & NODE_BIT(who));
     /* A new node knows no cluster to ask until it has joined. */
     if (who != DEEP_NOBODY && deep->nodes[who].membership == MEMBER && has_joined(deep, who))
         connect_to(deep, client, who, is_proxied);
@@ -410,6 +412,7 @@ static void take_error(struct deep *deep, const struct query_client *client,
         deep_violate(deep, "no index: n%u calls it missing, but no node has lost its memory",
                      client->target);
     deep->ledger->counts.query_errors++;
+    if (deep->bad_replicas & NODE_BIT(client->target) && client->number != AUDITOR) return;
     bool awaits_save = client->number != AUDITOR && deep->ledger->failed == 0 &&
                        resp_value_is_error(error, "CLUSTERDOWN") &&
                        client->since_ms <= deep->slow_metadata_ms + LEASE_AGAIN_MS;

@@ -30,12 +30,12 @@ struct hash_name model_name(const struct deep *deep, unsigned hash)
     return name;
 }
 
-uint32_t model_version_at(struct deep *deep, unsigned who, unsigned hash)
+static uint32_t version_at(struct deep *deep, unsigned who, unsigned hash, time_ms wall_ms)
 {
     struct keyspace *keyspace = deep->nodes[who].node->keyspace;
     struct hash_name name = model_name(deep, hash);
     struct key key = keyspace_key(keyspace, 0, bytes_text(name.text));
-    struct access access = { .wall_ms = node_shell_clock(deep, &deep->nodes[who]).wall_ms };
+    struct access access = { .wall_ms = wall_ms };
     const struct entry *entry = keyspace_peek(keyspace, &access, &key);
     if (entry == NULL) return VERSION_ABSENT;
     struct hash_item item;
@@ -44,6 +44,11 @@ uint32_t model_version_at(struct deep *deep, unsigned who, unsigned hash)
                     number_parse_unsigned(item.value, &version);
     ensure(is_valid);
     return (uint32_t)version;
+}
+
+uint32_t model_version_at(struct deep *deep, unsigned who, unsigned hash)
+{
+    return version_at(deep, who, hash, node_shell_clock(deep, &deep->nodes[who]).wall_ms);
 }
 
 /* Every fourth version has the vector of the one before it. So some keys have equal vectors, and
@@ -123,6 +128,7 @@ void model_print_query(const struct model_query *query, struct buffer *text)
         buffer_printf(text, "=>[KNN %u @g $v HYBRID_POLICY BATCHES AS d]", query->limit);
     buffer_printf(text, "\" RETURN %s LIMIT 0 %u", is_of_graph ? "2 d n" : "1 n", query->limit);
     if (query->order == BY_NEWEST) buffer_append_text(text, " SORTBY n DESC");
+    if (query->may_omit) buffer_append_text(text, " SOMESHARDS");
     if (!model_is_knn(query)) return;
     buffer_append_text(text, " PARAMS 2 v ");
     print_vector(query->operand, is_of_graph, text);
@@ -271,15 +277,19 @@ void model_observe(struct deep *deep, struct model_window *window, unsigned who)
     set_apart(window, owned);
 }
 
-/* A moment counts even while its node does not serve, since the query may go on when it does. */
-void model_observe_moment(struct deep *deep, struct model_window *window, unsigned who)
+/* A moment counts even while its node does not serve, since the query may go on when it does.
+ * A replica's counts only as a moment: its versions are fresh only if a primary has had them too.
+ */
+void model_observe_moment(struct deep *deep, struct model_window *window, unsigned who,
+                          time_ms wall_ms)
 {
+    ptrdiff_t owner = MAX(cluster_peer_primary(deep->nodes[who].node->cluster, 0), 0);
     model_observe(deep, window, who);
     struct model_moment moment = { 0 };
     for (unsigned hash = 0; hash < HASH_COUNT; hash++) {
-        if (view_at(deep, who, hash / HASHES_A_GROUP).owner != 0) continue;
+        if (view_at(deep, who, hash / HASHES_A_GROUP).owner != owner) continue;
         moment.owned |= 1u << hash / HASHES_A_GROUP;
-        moment.versions[hash] = model_version_at(deep, who, hash);
+        moment.versions[hash] = version_at(deep, who, hash, wall_ms);
     }
     set_apart(window, moment.owned);
     size_t count;

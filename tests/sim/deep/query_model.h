@@ -65,6 +65,7 @@ struct model_query {
     enum query_order order;
     uint32_t operand; /* a version: the filter's tag or lower bound, and the vector for KNN */
     unsigned limit;
+    bool may_omit; /* SOMESHARDS; the result must be whole all the same */
 };
 static inline bool model_is_knn(const struct model_query *query)
 {
@@ -101,8 +102,9 @@ void model_open(struct deep *deep, struct model_window *window);
 void model_close(struct model_window *window);
 /* Adds the present versions of the keys that node `who` has a part in. */
 void model_observe(struct deep *deep, struct model_window *window, unsigned who);
-/* Call this when any query takes its moment at node `who`. */
-void model_observe_moment(struct deep *deep, struct model_window *window, unsigned who);
+/* Call this when any query takes its moment at node `who`, and judges expiry by `wall_ms`. */
+void model_observe_moment(struct deep *deep, struct model_window *window, unsigned who,
+                          time_ms wall_ms);
 void model_allow(struct model_window *window, unsigned hash, uint32_t version);
 void model_forget(struct model_window *window, unsigned hash);
 /* Reports a violation unless the reply, which is no error, fits the window. */
