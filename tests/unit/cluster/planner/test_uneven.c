@@ -70,7 +70,7 @@ static void draw_cluster(unsigned used, unsigned least, unsigned most)
     for (unsigned i = 0; i < shard_count; i++)
         model_add(i + 1, 'a', true, i >= used ? 0 : SLOT_COUNT / used + (i < SLOT_COUNT % used));
     draw_sizes();
-    double total = 1, shares = 0, share_of[SHARDS_MAX];
+    double total = 1, shares = 0, share_of[SHARDS_MAX] = { 0 };
     bool are_equal = below(2);
     for (unsigned i = 0; i < shard_count; i++) {
         total += (double)bytes_of_shard(i);
