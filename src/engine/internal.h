@@ -70,6 +70,8 @@ struct room {
     size_t settled_limit; /* memory was within this limit, and no write has come since; or 0 */
     size_t imported;     /* bytes of slot imports that may yet fail: no key goes for them */
     size_t reserved;     /* see engine_reserve_room */
+    size_t unevictable;  /* see engine_set_unevictable */
+    size_t least;        /* the least memory that was ever in use, which is the server's own */
     uint64_t over_since; /* ticks; 0: not above it */
     uint64_t over_ticks; /* how long it was so in all, without the present time */
 };

@@ -150,13 +150,22 @@ bool engine_fills_container(const struct engine *engine)
     return container_room(engine) == 0;
 }
 
-/* With eviction, other keys make room afterwards, unless this value alone is too large. */
+void engine_set_unevictable(struct engine *engine, size_t bytes)
+{
+    struct room *room = &engine->room;
+    room->unevictable = bytes;
+    if (room->least == 0 || memory_lasting() < room->least) room->least = memory_lasting();
+}
+
+/* With eviction, other keys make room afterwards, as far as they may go. */
 static uint64_t size_within_limit(const struct engine *engine, uint64_t kept, uint64_t replaced)
 {
-    size_t limit = engine->settings.memory_max;
+    size_t limit = engine->settings.memory_max, staying = memory_lasting();
     if (limit == 0) return UINT64_MAX;
-    if (engine->settings.may_evict) return MAX(limit, ROOM_OVERRUN_MAX);
-    return kept + MAX(limit - MIN(memory_lasting(), limit) + replaced, ROOM_OVERRUN_MAX);
+    if (engine->settings.may_evict) staying = MIN(staying, engine->room.unevictable);
+    uint64_t size = kept + MAX(limit - MIN(staying, limit) + replaced, ROOM_OVERRUN_MAX);
+    if (!engine->settings.may_evict) return size;
+    return MIN(size, MAX(limit - MIN(engine->room.least, limit), ROOM_OVERRUN_MAX));
 }
 
 uint64_t engine_value_size_max(const struct engine *engine, uint64_t kept, uint64_t replaced)

@@ -12,6 +12,9 @@ void engine_reserve_room(struct engine *engine, size_t bytes);
  * are refused, whatever the data take. */
 void engine_set_container_room(struct engine *engine, size_t bytes, size_t used);
 
+/* So many of the bytes in use cannot be freed by eviction, by an estimate. */
+void engine_set_unevictable(struct engine *engine, size_t bytes);
+
 /* The size up to which the running command may build a value, or UINT64_MAX. The check before a
  * command is not enough, since a short one can ask for a large value. `kept` bytes of the value are
  * allocated already, and `replaced` other bytes are freed once it is built. */

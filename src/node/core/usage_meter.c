@@ -7,6 +7,7 @@
 #include "node/core/usage_meter.h"
 
 #include "engine/builtin/slot_samples.h"
+#include "engine/room.h"
 #include "engine/table.h"
 #include "keyspace/evict.h"
 #include "keyspace/slot_memory.h"
@@ -303,6 +304,7 @@ static void forget_names(const struct node *node, struct usage_meter *meter)
 static void usage_meter_cron(struct node *node)
 {
     struct usage_meter *meter = node->usage_meter;
+    engine_set_unevictable(node->engine, usage_unevictable_bytes(node));
     if (meter->pass.is_running || !can_measure(node)) return;
     if (meter->memory_number != 0) forget_names(node, meter);
     time_ms rested_ms = node->clock.now_ms - meter->ended_ms;
