@@ -283,7 +283,8 @@ class Run:
             except NOT_NOW:
                 continue
             for name in self.replica_reads:
-                count, last = int(fields.get("eir_" + name, 0)), self.last_counts.get((node, name), 0)
+                count = int(fields.get("eir_" + name, 0))
+                last = self.last_counts.get((node, name), 0)
                 self.replica_reads[name] += count - last if count >= last else count
                 self.last_counts[node, name] = count
 

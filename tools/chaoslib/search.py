@@ -123,15 +123,16 @@ class Searcher(LaneClient):
         super().__init__(workload, home, -2, seed)
         self.ports = ports
 
-    def open(self) -> Client:
+    def connect_to_any_port(self) -> Client:
         return Client(self.random.choice(self.ports), self.home.address, timeout=QUERY_SECONDS)
 
     def operate(self) -> None:
         try:
-            with self.open() as client, contextlib.ExitStack() as companions:
+            with self.connect_to_any_port() as client, contextlib.ExitStack() as companions:
                 # Their queries keep the primaries busy, so that replicas get the client's.
                 for _ in range(2 if self.workload.reads_replicas else 0):
-                    companions.enter_context(self.open()).send_bytes(COMPANION_QUERIES)
+                    companion = companions.enter_context(self.connect_to_any_port())
+                    companion.send_bytes(COMPANION_QUERIES)
                 (self.ask_nearest if self.random.random() < KNN_SHARE else self.ask_range)(client)
         except NOT_NOW:
             pass

@@ -98,8 +98,9 @@ class Chaos(unittest.TestCase):
     @eirtest.long
     def test_reads_and_queries_from_replicas_are_fresh_through_faults(self):
         status, output, errors = self.finish(self.start(
-            "--proxy", "--search", "--replica-reads", "--shards", "2", "--seed", "1", "--rounds", "1",
-            "--faults", "kill,cut-bus,migrate", "--rate", "100", "--outage", "60", "--json"))
+            "--proxy", "--search", "--replica-reads", "--shards", "2", "--seed", "1",
+            "--rounds", "1", "--faults", "kill,cut-bus,migrate", "--rate", "100", "--outage", "60",
+            "--json"))
         self.assertEqual(status, 0, errors + output)
         for name in "replica_reads_served", "replica_queries_served":
             self.assertGreater(json.loads(output)["operations"][name], 0)
