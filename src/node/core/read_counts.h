@@ -36,7 +36,7 @@ static inline struct read_return_row read_return_row(enum read_return reason)
         [RETURN_DECLINED] = { "declined", "the primary declines to confirm" },
         [RETURN_LINK] = { "link", "the replica does not get the primary's writes" },
         [RETURN_SLOTS] = { "slots", "slots are moving" },
-        [RETURN_STATE] = { "state", "the replica's state or options forbid it" },
+        [RETURN_STATE] = { "state", "the replica's state, users or options forbid it" },
         [RETURN_INDEX] = { "index", "the replica's index is not ready" },
     };
     return rows[reason];

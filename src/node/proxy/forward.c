@@ -601,6 +601,9 @@ static bool hop_take(struct node *node, struct proxy_hop *hop, struct bytes repl
     struct request_part *part = LIST_FIRST(&hop->sent, struct request_part, link);
     if (frame_is(reply)) return take_frame(node, hop, part, reply);
     if (part == NULL) return false;
+    /* A replica may have lower limits than its primary, which gets all reads of a lost hop. */
+    if (hop->stands_for != 0 && bytes_starts_with(reply, BYTES("-ERR Protocol error")))
+        return false;
     forward_make_due(node, hop->client);
     note_answer(hop);
     if (TEST_HOOK(node->proxy->plant == PROXY_PLANT_RETRY_BY_TEXT &&

@@ -26,7 +26,7 @@ static struct proxy_peer *peer_of(const struct proxy *proxy, const struct pool_p
     return NULL;
 }
 
-static void add_part(struct gather *gather, int32_t slot, uint64_t digest)
+static struct pool_part *create_part(struct gather *gather, int32_t slot, uint64_t digest)
 {
     struct pool_part *part = memory_alloc(sizeof(*part));
     *part = (struct pool_part){ .gather = gather,
@@ -36,7 +36,12 @@ static void add_part(struct gather *gather, int32_t slot, uint64_t digest)
                                 .size = gather->text.size,
                                 .is_slow = gather->request.is_slow };
     list_link_init(&part->link);
-    gather->parts[gather->part_count++] = part;
+    return part;
+}
+
+static void add_part(struct gather *gather, int32_t slot, uint64_t digest)
+{
+    gather->parts[gather->part_count++] = create_part(gather, slot, digest);
 }
 
 static void forget_parts(struct gather *gather)
@@ -206,7 +211,7 @@ static bool send_to_replica(struct node *node, struct pool_part *part, struct pr
     struct proxy_peer *replica = primary->first_replica;
     while (replica != NULL && replica->number != chosen->copy) replica = replica->next_replica;
     if (replica != NULL && !part->needs_primary && primary->why_no_part == NULL &&
-        copies_is_usable(node, replica)) {
+        copies_is_usable(node, replica) && node->clock.now_ms < patience_end_ms(part->gather)) {
         part->stands_for = primary->number;
         part->member = replica->id;
         part->is_myself = replica->is_myself;
@@ -218,6 +223,25 @@ static bool send_to_replica(struct node *node, struct pool_part *part, struct pr
     part->stands_for = 0;
     chosen->copy = primary->number;
     return false;
+}
+
+static time_ms patience_end_ms(const struct gather *gather)
+{
+    time_ms patience_ms = gather->request.replica_patience_ms;
+    return patience_ms == 0 ? TIME_NEVER : gather->since_ms + patience_ms;
+}
+
+/* An abandoned part may live on in its hop, so a new one takes its place. */
+static void take_from_replicas(struct node *node, struct gather *gather)
+{
+    for (size_t i = 0; i < gather->part_count; i++) {
+        struct pool_part *late = gather->parts[i];
+        if (late->peer == NULL || late->stands_for == 0) continue;
+        copies_note_return(node, late->peer, BYTES("the replica is late"));
+        gather->parts[i] = create_part(gather, late->slot, late->digest);
+        gather->parts[i]->needs_primary = true;
+        pool_abandon(node, late);
+    }
 }
 
 /* Returns false if the gather must fail for this part. */
@@ -295,10 +319,13 @@ static void settle(struct node *node, struct gather *gather)
         return;
     }
     if (gather->request.may_omit) omit_late(node, gather);
+    bool is_patient = node->clock.now_ms < patience_end_ms(gather);
+    if (!is_patient) take_from_replicas(node, gather);
     (void)review_queued(node, gather);
     bool has_unsent = gather->part_count == 0 || count_parts(gather, POOL_UNSENT) > 0;
     if (has_unsent && !send_parts(node, gather)) return;
     time_ms due_ms = review_queued(node, gather);
+    if (is_patient) due_ms = MIN(due_ms, patience_end_ms(gather));
     has_unsent = has_unsent && count_parts(gather, POOL_UNSENT) > 0;
     if (has_unsent && gather->generation == proxy->generation)
         due_ms = MIN(due_ms, MAX(gather->resend_ms, node->clock.now_ms + 1));

@@ -43,6 +43,9 @@ struct gather_request {
      * the gather notes here which copy of each shard it has asked. A later gather with that buffer
      * asks the same ones while they are healthy. Borrowed until the gather is destroyed. */
     struct buffer *copies;
+    /* A part that a replica has not answered after so long goes to its primary. 0: only when the
+     * replica is found to hang. */
+    time_ms replica_patience_ms;
 };
 
 enum gather_state { GATHER_WAITS, GATHER_DONE, GATHER_FAILED };
@@ -80,7 +83,8 @@ const struct slot_set *gather_owned_slots(const struct call *call);
  * fails with `why` (a static clause in lower case) after proxy-timeout. */
 void gather_send_back(struct call *call, const char *why);
 bool gather_is_at_replica(const struct call *call);
-/* Answers such a call by saying that the primary has a better index for it. */
-void gather_leave_to_primary(struct call *call);
+/* Answers such a call by saying that the primary has a better index for it. A query of no index is
+ * mostly the client's mistake, and is not counted against the replica. */
+void gather_leave_to_primary(struct call *call, bool has_index);
 
 #endif

@@ -577,9 +577,9 @@ bool gather_is_at_replica(const struct call *call)
     return served->is_for_replica;
 }
 
-void gather_leave_to_primary(struct call *call)
+void gather_leave_to_primary(struct call *call, bool has_index)
 {
-    read_index_count_return(node_of(call), RETURN_INDEX);
+    if (has_index) read_index_count_return(node_of(call), RETURN_INDEX);
     send_back(call->engine, call->session, FRAME_NOT_RUN, FRAME_WHY_INDEX);
 }
 
@@ -597,6 +597,7 @@ static enum offer offer_part(struct call *call, struct served *served)
         why_not = why_part_waits(call, served);
     if (why_not != NULL) return not_run(call, FRAME_NOT_RUN, bytes_text(why_not));
     if (served->part.error != NULL) {
+        if (served->is_for_replica) read_index_count_return(node_of(call), RETURN_STATE);
         resp_error(&session->writer, served->part.error);
         session_has_output(call->engine, session);
         return OFFER_TAKEN;

@@ -1,8 +1,8 @@
 /* Keeps the pages of a query on the same copies. Those may rank a little differently, so that a row
  * could be on two pages, or on none.
  *
- * A client's link has the copies of its last queries, each under a hash of the query without its
- * LIMIT. The records follow each other, the newest last. */
+ * A client's link has the copies of its last queries, each under a hash of the query without the
+ * options that change from page to page. The records follow each other, the newest last. */
 #include "base/digest.h"
 #include "base/number.h"
 #include "node/core/state.h"
@@ -29,6 +29,8 @@ static uint64_t hash_query(const struct call *call, bool *is_later_page)
             number_parse(call_arg(call, i + 1), &offset)) {
             *is_later_page |= offset > 0;
             i += 2;
+        } else if (i > 2 && (call_arg_is(call, i, "max") || call_arg_is(call, i, "timeout"))) {
+            i++;
         } else {
             hash = crc64(hash, call_arg(call, i));
         }

@@ -196,11 +196,12 @@ static bool begin(struct call *call, struct call *inner, struct shard_part *part
         reply_syntax_error(call);
         return false;
     }
-    if (gather_is_at_replica(call) && !suits_replica(index_find(inner, call_arg(inner, 1)))) {
-        gather_leave_to_primary(call);
+    const struct catalog_entry *found = index_find(inner, call_arg(inner, 1));
+    if (gather_is_at_replica(call) && !suits_replica(found)) {
+        gather_leave_to_primary(call, found != NULL);
         return false;
     }
-    if (index_find(inner, call_arg(inner, 1)) == NULL && indexes_are_awaited(call)) return false;
+    if (found == NULL && indexes_are_awaited(call)) return false;
     struct catalog_entry *entry = query_find_index(inner);
     if (entry == NULL || !read_scope(call, inner, catalog_definition(entry), part)) return false;
     if (TEST_HOOK(node_of(call)->debug->parts_count_all_slots))
@@ -307,7 +308,7 @@ static enum run_state step(struct call *call, struct call *inner, struct shard_p
     if (!has_slots(call, part) || !has_same_moves(call, part)) return RUN_FAILED;
     enum run_state state = query_advance(inner, part->run, part->style.timeout_ms);
     if (state == RUN_WAITS && gather_is_at_replica(call)) {
-        gather_leave_to_primary(call);
+        gather_leave_to_primary(call, true);
         return RUN_FAILED;
     }
     if (state != RUN_DONE) return state;

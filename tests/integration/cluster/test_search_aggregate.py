@@ -73,8 +73,11 @@ class Shards(eirtest.TestCase):
         primary = cluster.primary_of(0)
         cursor = primary.call(*CURSOR)[1]
         replica = cluster.replicas_of(primary)[0].client()
-        self.assertEqual(str(replica.ask("FT.CURSOR", "READ", "i", cursor)),
-                         str(replica.ask(*CURSOR)))
+        self.assertRegex(str(replica.ask("FT.CURSOR", "READ", "i", cursor)),
+                         r"^ASK \d+ 127.0.0.1:%d$" % primary.port)
+        replica.call("CONFIG", "SET", "replica-reads", "no")
+        self.assertRegex(str(replica.ask("FT.CURSOR", "READ", "i", cursor)),
+                         r"^(ASK|MOVED) \d+ 127.0.0.1:%d$" % primary.port)
         self.assertEqual(replica.ask(*CURSOR).code, "MOVED")
 
 

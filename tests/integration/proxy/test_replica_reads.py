@@ -146,6 +146,36 @@ class Shard(proxies.ProxyCase):
                 bad.signal(cure)
         self.assertEqual(proxies.counter(self.primary, "timeouts"), 0)
 
+    def test_a_replica_that_hangs_leaves_a_short_timeout_to_the_primary(self):
+        self.start()
+        self.spread(self.query, "queries_served")
+        for replica in self.replicas:
+            replica.signal(signal.SIGSTOP)
+        replies = burst(self.clients, (*COUNT, "TIMEOUT", 340))
+        self.assertEqual(replies, [[[self.written]]] * len(replies))
+
+    def test_a_replica_with_a_lower_limit_on_requests_costs_no_error(self):
+        self.start(replica_reads="all")
+        self.spread(self.get, "reads_served")
+        for replica in self.replicas:
+            replica.call("CONFIG", "SET", "proto-max-bulk-len", "1mb")
+
+        def read():
+            replies = burst(self.clients, ("GET", "k"), ("HGET", "d:1", "f" * 1100000))
+            self.assertEqual([second for _, second in replies], [None] * len(replies))
+        before = counter(self.primary, "reads_repeated")
+        self.repeat_until(read, lambda: counter(self.primary, "reads_repeated") > before)
+
+    def test_a_query_of_no_index_is_not_held_against_a_replica(self):
+        self.start()
+        self.spread(self.query, "queries_served")
+        before = [returned(replica, "index") for replica in self.replicas]
+        for client in self.clients:
+            client.send("FT.SEARCH", "typo", "*")
+        for client in self.clients:
+            self.assertIn("no such index", str(client.read()))
+        self.assertEqual([returned(replica, "index") for replica in self.replicas], before)
+
     def test_a_replica_that_may_differ_says_why(self):
         self.start(replica_reads="all")
         for replica in self.replicas:
@@ -174,7 +204,7 @@ class Shard(proxies.ProxyCase):
 
         def members(offset):
             replies = burst(self.clients, ("FT.PROFILE", "i", "SEARCH", "QUERY", "*", "LIMIT",
-                                           offset, 1))
+                                           offset, 1, "TIMEOUT", 30000 - offset))
             return [next(node for node in self.cluster.nodes if node.id in repr(reply))
                     for reply in replies]
 
