@@ -199,6 +199,12 @@ static struct chosen_copy *find_chosen(struct buffer *copies, const struct proxy
     return (struct chosen_copy *)copies->data + index;
 }
 
+static time_ms patience_end_ms(const struct gather *gather)
+{
+    time_ms patience_ms = gather->request.replica_patience_ms;
+    return patience_ms == 0 ? TIME_NEVER : gather->since_ms + patience_ms;
+}
+
 /* Returns false if the part is for the primary. */
 static bool send_to_replica(struct node *node, struct pool_part *part, struct proxy_peer *primary)
 {
@@ -223,12 +229,6 @@ static bool send_to_replica(struct node *node, struct pool_part *part, struct pr
     part->stands_for = 0;
     chosen->copy = primary->number;
     return false;
-}
-
-static time_ms patience_end_ms(const struct gather *gather)
-{
-    time_ms patience_ms = gather->request.replica_patience_ms;
-    return patience_ms == 0 ? TIME_NEVER : gather->since_ms + patience_ms;
 }
 
 /* An abandoned part may live on in its hop, so a new one takes its place. */
