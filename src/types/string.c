@@ -161,7 +161,7 @@ char *string_open(struct string **place, size_t size)
     struct string *string = *place;
     size_t size_after = MAX(size, string->size);
     size_t capacity = string->capacity;
-    /* Nobody has checked that the spare room fits the memory limit, so a long string gets little. */
+    /* Nobody has checked that spare room fits the memory limit, so a long string gets little. */
     size_t spare = MIN(capacity / 2, MAX((size_t)MIB, capacity / 64));
     if (size_after > capacity) capacity = MAX(size_after, capacity + spare);
 

@@ -205,4 +205,4 @@ class Limit(eirtest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    eirtest.main()

@@ -1,6 +1,4 @@
 """A short command that asks for a large value does not take a server far beyond maxmemory."""
-import unittest
-
 import eirtest
 from eirtest import wait_until
 
@@ -40,4 +38,4 @@ class LargeValues(eirtest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    eirtest.main()
