@@ -7,6 +7,9 @@
 #include "cluster/view.h"
 
 #define SKIPPED_MS 1000
+/* A read at a replica also waits for a turn of the primary. So at equal loads a replica has more
+ * outstanding, and one request at the primary counts as so many. */
+#define PRIMARY_WEIGHT 3
 
 /* Returns the primary in whose place the member may be asked, or NULL. */
 static struct proxy_peer *find_primary(const struct node *node, struct proxy_peer *peer,
@@ -57,10 +60,15 @@ bool copies_is_usable(const struct node *node, const struct proxy_peer *replica)
            !replica->is_silent_on_bus && node->clock.now_ms >= replica->skipped_until_ms;
 }
 
+size_t copies_primary_load(const struct proxy_peer *primary)
+{
+    return PRIMARY_WEIGHT * primary->outstanding_count;
+}
+
 struct proxy_peer *copies_choose(const struct node *node, struct proxy_peer *primary)
 {
     struct proxy_peer *best = primary;
-    size_t fewest = primary->outstanding_count;
+    size_t fewest = copies_primary_load(primary);
     if (TEST_HOOK(node->proxy->prefers_replicas && node->turn % 4 != 0)) fewest = SIZE_MAX / 2;
     for (struct proxy_peer *peer = primary->first_replica; peer != NULL;
          peer = peer->next_replica) {

@@ -331,7 +331,7 @@ static struct proxy_hop *choose_replica(struct node *node, struct proxy_client *
                           kept->peer->outstanding_count > 2 * best->outstanding_count + 1;
         if (TEST_HOOK(node->proxy->prefers_replicas) && !may_change) return kept;
         if (!may_change)
-            return kept->peer->outstanding_count < primary->outstanding_count ? kept : NULL;
+            return kept->peer->outstanding_count < copies_primary_load(primary) ? kept : NULL;
     }
     struct proxy_hop *hop = open_replica_hop(node, client, best);
     if (hop != NULL && kept != NULL && hop != kept) proxy_hop_park(node, kept);

@@ -121,6 +121,8 @@ void copies_review(struct node *node);
 bool copies_are_allowed(const struct node *node, const struct session *session,
                         enum config_replica_reads kind);
 bool copies_is_usable(const struct node *node, const struct proxy_peer *replica);
+/* A replica with fewer outstanding requests than this is the better choice. */
+size_t copies_primary_load(const struct proxy_peer *primary);
 /* Returns the node of the primary's shard that should get the next read. */
 struct proxy_peer *copies_choose(const struct node *node, struct proxy_peer *primary);
 /* A read that was sent to the replica goes to its primary. `why` is the text of the replica's
