@@ -206,4 +206,4 @@ class InCluster(OffloadCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    eirtest.main()
