@@ -146,7 +146,7 @@ struct index_writer {
 bool catalog_holds_key(const struct search_catalog *catalog, uint32_t db, struct bytes key,
                        unsigned types, struct index_writer writer);
 bool catalog_holds_index(const struct search_catalog *catalog, struct index_writer writer);
-/* Returns true once after each release. */
+/* Returns true once after each release, unless the indexes together are far behind. */
 bool catalog_admit_overdue(struct search_catalog *catalog);
 
 /* ---- Figures ---- */

@@ -210,6 +210,8 @@ bool catalog_holds_key(const struct search_catalog *catalog, uint32_t db, struct
 
 bool catalog_admit_overdue(struct search_catalog *catalog)
 {
+    /* All writers wait then, and one for each release would keep the backlogs from falling. */
+    if (has_too_many_backlogs(catalog)) return false;
     bool is_first = catalog->admitted_at != catalog->lag.release_count;
     catalog->admitted_at = catalog->lag.release_count;
     return is_first;

@@ -224,3 +224,35 @@ TEST_LOOP(a_full_node_that_restarts_gets_ready, 0, 2)
     ck_assert_ptr_null(node_why_not_ready(shell.node));
     SHOWS(COUNT, _i == 0 ? COUNTED : "-OOM the index");
 }
+
+/* ---- Writers ---- */
+
+TEST(writers_that_have_waited_long_do_not_keep_a_large_backlog_up)
+{
+    enum { WRITER_COUNT = 400 };
+    struct buffer line = { 0 };
+    for (int i = 0; i < WRITER_COUNT; i++)
+        buffer_printf(&line, "FT.CREATE %d PREFIX 1 %d: SCHEMA t TEXT\r\n", i, i);
+    buffer_append_byte(&line, '\0');
+    ASK("FLUSHALL\r\n", "+OK\r\n");
+    shell_ask(&shell, 0, line.data);
+    shell_pass(&shell, 100);
+    size_t limit = memory_lasting() + 12 * MIB;
+    limit_memory(limit);
+    search_fix_work(shell.node, 0);
+    for (int i = 0; i < WRITER_COUNT; i++) {
+        buffer_clear(&line);
+        buffer_printf(&line, "HSET %d: t ", i);
+        /* Each of these characters, and each pair, is a new term. */
+        for (int j = 0; j < 300; j++)
+            buffer_printf(&line, "\xe5%c%c", 0x80 + j / 64, 0x80 + j % 64);
+        buffer_printf(&line, "\r\n%c", '\0');
+        send_from_many(1, line.data);
+    }
+    buffer_fini(&line);
+    shell_pass(&shell, 1100);
+    search_fix_work(shell.node, 20000);
+    shell_pass(&shell, 5000);
+    ck_assert_uint_gt(memory_lasting(), limit - MIB);
+    ck_assert_uint_lt(memory_lasting(), limit + 2 * MIB);
+}
