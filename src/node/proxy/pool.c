@@ -263,6 +263,16 @@ static bool may_open_own(const struct node *node, const struct hop_pool *pool)
            (pool->own_count < pool->own_max && !clients_exceed_limit(node, 1));
 }
 
+/* A member that has yet to take the last new hops is stalled, and more would not help. */
+static bool has_opening_hop(const struct proxy_peer *peer)
+{
+    LIST_EACH(&peer->hops, const struct proxy_hop, hop, in_peer)
+    {
+        if (hop->is_pooled && hop->phase != HOP_OPEN) return true;
+    }
+    return false;
+}
+
 time_ms pool_review_queued(const struct node *node, struct pool_part *part)
 {
     ensure(part->state == POOL_QUEUED);
@@ -270,7 +280,7 @@ time_ms pool_review_queued(const struct node *node, struct pool_part *part)
     if (part->overdue_ms > now_ms) return part->overdue_ms;
     struct hop_pool *pool = &part->peer->pool;
     if (now_ms - pool->progress_ms >= QUEUE_MS) {
-        pool->own_max = pool->own_count + pool->own_count / 4;
+        if (!has_opening_hop(part->peer)) pool->own_max = pool->own_count + pool->own_count / 4;
         pool->progress_ms = now_ms;
     }
     part->overdue_ms = now_ms + QUEUE_MS;

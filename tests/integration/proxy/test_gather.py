@@ -61,6 +61,19 @@ class Pool(GatherCase):
             self.assertGreaterEqual(counts[0], 3 * HOPS_MAX)
             self.assertLess(counts[1], 30 * HOPS_MAX)
 
+    def test_connections_do_not_grow_while_a_member_stands_still(self):
+        cluster = self.form(3, 1, node_timeout_ms=15000)
+        entry, other, _ = self.fill(cluster)
+        clients = [self.enterContext(entry.client()) for _ in range(300)]
+        clients[0].call(*KNN)
+        with voters.stopped(other):
+            for client in clients:
+                client.send(*KNN)
+            # The pool would grow every 50 ms of this wait.
+            entry.call("BLPOP", key_in_slot(SLOTS[0], "none"), 1.5)
+            self.assertLess(proxies.counter(entry, "hops"), 30 * HOPS_MAX)
+        self.assertEqual([client.read() for client in clients], [[3]] * len(clients))
+
     def test_queries_of_a_pinned_database_share_a_hop(self):
         cluster = self.form(3, 1)
         owner = cluster.primary_of(proxies.pinned_slot(proxies.PINNED))
