@@ -13,8 +13,7 @@ from clients.frameworks import Driver, RoundRobin
 from clients.node_libraries import SCRIPTS, modules
 from eirtest import wait_until
 
-# The pinned database of each queue library. The numbers are chosen so that the databases move
-# during scaling: their slots are among a shard's highest, which it gives away first.
+# The pinned database of each queue library.
 QUEUES = {"sidekiq": 6, "plain-celery": 14, "rq": 7, "bullmq": 15}
 DATABASES = {**QUEUES, "django": proxies.SPLIT, "rails": proxies.SPLIT}
 SOCKET_IO = ("ioredis", "socket.io", "@socket.io/redis-adapter")
@@ -44,8 +43,12 @@ class Applications(proxies.ProxyCase):
         planner.order(self.cluster.nodes[0], "SCALE", "SHARDS", shards, "REPLICAS", 1)
         self.expect_shape(self.cluster, shards, 1)
         self.wait_working("on %d shards" % shards)
-        stayed = [name for name, owner in self.owners().items() if owner is before[name]]
-        self.assertEqual(stayed, [], "these queues have not moved")
+        # The planner leaves a large slot where it is if it can. Each queue is to meet a move.
+        for name, owner in self.owners().items():
+            if owner is before[name]:
+                proxies.move_slot(self.cluster, proxies.pinned_slot(QUEUES[name]))
+                self.expect_shape(self.cluster, shards, 1)
+        self.wait_working("after each queue has moved")
 
     def kill_primary(self):
         """Kills a primary, and returns the jobs that this may lose or repeat: those sent after the
