@@ -270,6 +270,8 @@ class OneShard(eirtest.TestCase):
             replies = client.pipeline([("MULTI",), ("HSET", "k:a", "t", "fox"), FIND, ("EXEC",)])
             self.assertEqual(replies[-1][1], [1, b"k:a"])
 
+        self.assertEqual(direct.ask(*FIND), [1, b"k:a"])
+        direct.call("CONFIG", "SET", "replica-reads", "no")
         self.assertEqual(direct.ask(*FIND).code, "MOVED")
         direct.call("READONLY")
         wait_until(lambda: direct.ask(*FIND) == [1, b"k:a"])
