@@ -71,9 +71,9 @@ def _revision() -> str:
     return "`%s`%s" % (git("rev-parse", "--short=8", "HEAD") or "unknown", changes)
 
 
-def _version(side: str) -> str:
-    line = output_of(program(side), "--version")
-    return line.partition(" eir_version=" if line.startswith("Eir") else " v=")[2].split()[0]
+def version(path: str) -> str:
+    line = output_of(path, "--version")
+    return line.partition(" eir_version=" if " eir_version=" in line else " v=")[2].split()[0]
 
 
 def _hardware() -> str:
@@ -90,8 +90,8 @@ def describe() -> dict[str, str]:
     level = optimization()
     return {"date": datetime.datetime.now(datetime.timezone.utc).date().isoformat(),
             "revision": _revision(),
-            "eir": "Eir " + _version(EIR),
+            "eir": "Eir " + version(program(EIR)),
             "build": ", built with `-O%s`" % level if level else "",
             "eir_sha256": hashlib.sha256(pathlib.Path(program(EIR)).read_bytes()).hexdigest(),
-            "valkey": "Valkey " + _version(VALKEY),
+            "valkey": "Valkey " + version(program(VALKEY)),
             "machine": _hardware()}
