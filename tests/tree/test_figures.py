@@ -13,11 +13,13 @@ from xml.etree import ElementTree
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools"))
 
-from figureslib import main, page, runner, table, vectors  # noqa: E402
+from figureslib import corpora, main, page, runner, table, text_page, vectors  # noqa: E402
 from figureslib.page import BYTES, NUMBER, PERCENT, TIME, Row, Section  # noqa: E402
 from figureslib.runner import Measurement  # noqa: E402
 from figureslib.servers import EIR, VALKEY, Figure  # noqa: E402
 from figureslib.sizes import QUICK  # noqa: E402
+from figureslib.text import Failure, check  # noqa: E402
+from figureslib.text_queries import Query  # noqa: E402
 import eirtest  # noqa: E402
 
 
@@ -93,6 +95,30 @@ class Vectors(unittest.TestCase):
         # The axes run from recall 0.8 to 0.999, and from 100,000 down to 2,000 queries a second.
         self.assertEqual([line.get("points").lstrip("-") for line in lines],
                          ["0.0,13.7 240.0,226.3", "31.4,141.3", ""])
+
+
+class Text(unittest.TestCase):
+    def test_a_corpus_is_repeated_or_thinned_out(self) -> None:
+        for count, texts in (2, "ac"), (4, "abcd"), (10, "abcdabcdac"):
+            self.assertEqual("".join(one.text for one in corpora.documents(list("abcd"), count)),
+                             texts)
+
+    def test_totals_may_differ_only_through_stems(self) -> None:
+        ours, theirs = [5] * 20, [5] * 19 + [6]
+        check(EIR, "stems", [Query("word")] * 20, ours, theirs)
+        for variant, query in ("hash", Query("word")), ("stems", Query(tag="t1")):
+            with self.assertRaisesRegex(Failure, "1 of 20 .* 5 for 6 to: FT.SEARCH i"):
+                check(EIR, variant, [query] * 20, ours, theirs)
+
+    def test_a_cell_has_the_ratio_to_the_lucene_of_its_variant(self) -> None:
+        section = text_page.section({variant: {
+            "run": Vectors.MEASURED["glove"]["run"], "corpus": "manuals", "paragraphs": 7,
+            "documents": 9, "variant": variant, "other": None,
+            "figures": {"word": {"matches": [3.0], "lucene": [seconds], EIR: [0.002]}}}
+            for variant, seconds in [("stems", 0.004), ("hash", 0.001)]})
+        self.assertEqual(section.splitlines()[-3::2], [
+            "| | Matches | Lucene | Hashes | Stems |",
+            "| A word | 3.0 | 1.0 ms | 2.0 ms (2.0) | 2.0 ms (0.50) |"])
 
 
 def fails(_):

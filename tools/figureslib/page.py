@@ -87,6 +87,12 @@ def paragraphs(text: str, fields: dict[str, Any]) -> list[str]:
             for part in text.format(**fields).strip().split("\n\n")]
 
 
+def runs(measured: dict[str, dict[str, Any]]) -> str:
+    """Says when and at which revisions the parts of a section with its own run were measured."""
+    return "; ".join(sorted({"on {date} at revision {revision}{build}".format(**one["run"])
+                             for one in measured.values()}))
+
+
 def table_of(lines: list[list[str]]) -> str:
     return "\n".join("| %s |" % " | ".join(line) for line in lines).replace("|  |", "| |")
 

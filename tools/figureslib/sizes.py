@@ -19,7 +19,6 @@ class Sizes(NamedTuple):
     large_value_mb: int = 100
     cache_mb: int = 200
     members: int = 3_000_000
-    documents: int = 1_000_000
     nodes: int = 100
     node_timeout_ms: int = 15000  # the default node timeout of both Eir and Valkey
     # For how many seconds the CPU use of an idle cluster is measured. The default is one node
@@ -30,5 +29,4 @@ class Sizes(NamedTuple):
 FULL = Sizes()
 QUICK = Sizes(rounds=1, slow_rounds=1, cpu_rounds=1, sweep_rows="get,set", keys=10_000,
               snapshot_keys=100_000, backup_keys=10_000, moved_keys=5000, large_value_mb=5,
-              cache_mb=16, members=10_000, rate_rounds=1, nodes=12, node_timeout_ms=3000, idle_s=2,
-              documents=20_000)
+              cache_mb=16, members=10_000, rate_rounds=1, nodes=12, node_timeout_ms=3000, idle_s=2)

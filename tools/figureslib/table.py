@@ -5,7 +5,7 @@ The measurements' seconds must add up to less than thirteen minutes."""
 from functools import partial
 
 from . import (backup, cpu, failovers, large_cluster, memory, migration, rates, snapshots, stops,
-               synchronous, wordnet)
+               synchronous)
 from .page import BYTES, NUMBER, PERCENT, TIME, Row, Section
 from .runner import Measurement
 from .servers import EIR, VALKEY
@@ -28,8 +28,6 @@ MEASUREMENTS = [
     Measurement("stops", stops.stops, 10),
     Measurement("synchronous", synchronous.speed, 25),
     Measurement("moves", migration.moves, 15),
-    Measurement("text", wordnet.text, 22),
-    Measurement("facets", wordnet.facets, 14),
     # The measurements that leave the disk or the kernel busy for a while come last.
     Measurement("large-valkey", partial(large_cluster.large_cluster, VALKEY), 85),
     Measurement("large-eir", partial(large_cluster.large_cluster, EIR), 60),
@@ -181,20 +179,4 @@ SECTIONS = [
             has_valkey=False),
         Row("Failover after a crash", "large-crash", TIME),
         Row("Failover after silence", "large-silence", TIME)]),
-    Section("Text search and facets", """
-        WordNet's definitions, repeated to {documents:,} hashes, beside SQLite in memory. A query
-        asks for the best ten; SQLite's has FTS5 and BM25. The word is in 3 % of the documents, and
-        the phrase in 2 %. The count groups by a tag of 45 values, and SQLite's by an indexed
-        column. PINGs arrive 5,000 times a second, while one client repeats the queries.""", [
-        Row(label, figure, unit, has_valkey=False) for label, figure, unit in [
-            ("CPU time for one word", "text-word", TIME),
-            ("The same, relative to SQLite", "text-word-sqlite", NUMBER),
-            ("Two words, relative to SQLite", "text-words-sqlite", NUMBER),
-            ("A phrase, relative to SQLite", "text-phrase-sqlite", NUMBER),
-            ("Memory of the index, relative to the text", "text-memory", NUMBER),
-            ("p99.9 of PING during these queries", "text-ping", TIME),
-            ("The same, relative to that during BGSAVE", "text-ping-bgsave", NUMBER),
-            ("CPU time to count all documents by a tag", "facets", TIME),
-            ("The same, relative to SQLite", "facets-sqlite", NUMBER),
-            ("p99.9 of PING during counts, relative to BGSAVE", "facets-ping-bgsave", NUMBER)]]),
 ]

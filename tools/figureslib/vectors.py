@@ -99,13 +99,11 @@ def _in_order(measured: Measured) -> list[tuple[DataSet, list[dict[str, Any]]]]:
 def section(measured: Measured) -> str:
     if not measured:
         return ""
-    runs = sorted({"on {date} at revision {revision}{build}".format(**one["run"])
-                   for one in measured.values()})
     sets = _in_order(measured)
     lines = [["", *(data.title for data, _ in sets)], ["---"] * (1 + len(sets)),
              ["Vectors", *(NUMBER(rows[0]["keys"]) for _, rows in sets)]]
     lines += [[label, *(_cell(rows, name) for _, rows in sets)] for name, label in ROWS.items()]
-    parts = ["## Vector search", *page.paragraphs(TEXT, {"runs": "; ".join(runs)}),
+    parts = ["## Vector search", *page.paragraphs(TEXT, {"runs": page.runs(measured)}),
              page.table_of(lines)]
     return "\n" + "\n\n".join(parts) + "\n"
 

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """tools/figures on real servers: a small part of a quick run, and mistakes on its command line."""
+import glob
 import json
 import os
+import pathlib
 import subprocess
 import sys
 import tempfile
-import unittest
 
 import eirtest
 
@@ -55,23 +56,42 @@ class Figures(eirtest.TestCase):
         self.assertRegex(section, r"SET with an AOF and a replica, 4 clients \| [\d,]+ \(")
         self.assertNotIn("not measured", section)
 
+    def text_search(self, *words: str) -> str:
+        """Measures text search on the paragraphs of the manual, and returns the section."""
+        if not glob.glob("/usr/share/java/lucene-core-8.*.jar"):
+            self.skipTest("needs liblucene8-java and default-jdk-headless")
+        with tempfile.NamedTemporaryFile() as corpus, tempfile.NamedTemporaryFile() as kept:
+            corpus.write(b"\n".join(path.read_bytes() for path in
+                                    sorted(pathlib.Path(eirtest.ROOT, "docs").glob("*.md"))))
+            corpus.flush()
+            run = figures("--text", "--quick", "--corpus", corpus.name, "--documents", "2000",
+                          "--json", kept.name, *words)
+            self.assertEqual(run.returncode, 0, run.stderr)
+            self.assertIn(run.stdout.partition("2,000 documents")[2],
+                          figures("--from", kept.name).stdout)
+        return str(run.stdout)
+
     @eirtest.long
     @eirtest.needs_peer
-    @unittest.skipUnless(os.path.exists("/usr/share/wordnet/data.noun"), "there is no WordNet")
-    def test_search_is_compared_with_sqlite(self):
-        with tempfile.NamedTemporaryFile() as kept:
-            run = figures("--quick", "--json", kept.name, "text", "facets")
-            self.assertEqual(run.returncode, 0, run.stderr)
-            results = json.load(kept)["figures"]
-        for name in ("text-memory", "text-word-sqlite", "text-words-sqlite", "text-phrase-sqlite",
-                     "text-ping-bgsave", "facets-sqlite", "facets-ping-bgsave"):
-            self.assertGreater(results[name]["eir"][0], 0, name)
+    def test_text_search_has_the_totals_of_lucene(self) -> None:
+        section = self.text_search("--variant", "hash")
+        self.assertRegex(section, r"\| A phrase \| [\d.]+ \| [\d.]+ .s \| [\d.]+ .s \([\d.]+\) \|")
+        self.assertRegex(section, r"\| Counts by tag for all \| 2,000 \|")
+        self.assertRegex(section, r"\| p99.9 of PING during these queries \| - \| - \| \d")
+
+    @eirtest.soak
+    @eirtest.needs_peer
+    def test_text_search_has_a_column_for_each_variant_and_server(self) -> None:
+        self.assertRegex(self.text_search("--beside", eirtest.eir_server()),
+                         r"\| Hashes \| Hashes, Eir \S+ \| JSON \| Stems \| Rewritten \| Proxy \|")
 
     def test_mistakes_are_refused_before_the_run(self):
         for words, text in [(["speed"], "no measurement is called speed"),
                             (["--write", "stops"], "--write needs all measurements"),
                             (["--rounds", "0"], "at least 1"),
-                            (["--documents", "0"], "from 10,000"),
+                            (["--documents", "5000"], "need --text"),
+                            (["--text", "--documents", "0"], "from 1,000"),
+                            (["--text", "--write", "phrase"], "--write needs all kinds"),
                             (["--vectors", eirtest.ROOT], "tools/vector-sets makes them"),
                             (["--from", TOOL], "holds no results")]:
             run = figures(*words)
