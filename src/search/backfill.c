@@ -148,9 +148,10 @@ static void index_key(struct backfill_step *step, struct catalog_entry *entry,
                       const struct key *key, const struct entry *stored)
 {
     struct derived *derived = catalog_derive(entry);
-    /* A stale key will be read anyway, and one with a timer has been. */
-    if (stale_find(&derived->stale, key) != NULL) return;
-    if (step->work <= 0 || search_index_is_writing(derived->index)) {
+    /* A stale key will be read anyway. One with a timer has been, but not for new fields. */
+    const struct stale_key *stale = stale_find(&derived->stale, key);
+    if (stale != NULL && (list_link_is_in(&stale->link) || entry->ready_field_count == 0)) return;
+    if (stale != NULL || step->work <= 0 || search_index_is_writing(derived->index)) {
         upkeep_mark(entry, key, stored, false);
         upkeep_set_owed(entry, derived->stale.queued_count);
         step->work -= KEY_WORK;

@@ -12,6 +12,7 @@ static void empty_index(struct catalog_entry *entry, const char *error)
 {
     runs_abandon(entry, error);
     backfill_leave(entry);
+    entry->ready_field_count = 0;
     catalog_discard_derived(entry);
 }
 
@@ -91,18 +92,47 @@ struct catalog_entry *catalog_add(struct search_catalog *catalog, uint32_t db,
     return entry;
 }
 
+static void set_definition(struct catalog_entry *entry, struct search_definition *definition)
+{
+    remove_prefixes(entry);
+    buffer_append(&entry->former_definitions, bytes_of(&entry->definition, sizeof(void *)));
+    entry->definition = definition;
+    entry->name.text = definition->name;
+    add_prefixes(entry);
+}
+
+/* The index keeps its documents and its queries, and a backfill brings the new fields' values. */
+static void extend(struct catalog_entry *entry, struct search_definition *definition)
+{
+    struct search_index *index = entry->derived->index;
+    if (entry->backfill == NULL) entry->ready_field_count = entry->definition->field_count;
+    backfill_leave(entry);
+    if (search_index_is_writing(index)) {
+        struct key key =
+            keyspace_key(entry->catalog->keyspace, entry->db, search_index_writing_key(index));
+        upkeep_mark(entry, &key, NULL, false);
+    }
+    search_index_extend(index, definition);
+    set_definition(entry, definition);
+    backfill_begin(entry);
+    upkeep_account(entry);
+}
+
 void catalog_redefine(struct search_catalog *catalog, struct catalog_entry *entry,
                       struct search_definition *definition)
 {
     ensure(entry->catalog == catalog);
     ensure(bytes_equal(entry->definition->name, definition->name));
-    empty_index(entry, error_altered);
-    remove_prefixes(entry);
-    search_definition_destroy(entry->definition);
-    entry->definition = definition;
-    entry->name.text = definition->name;
-    add_prefixes(entry);
-    catalog_refill(entry, error_altered);
+    bool has_ready_fields = entry->backfill == NULL || entry->ready_field_count > 0;
+    if (entry->derived != NULL && has_ready_fields &&
+        search_definition_extends(definition, entry->definition)) {
+        extend(entry, definition);
+    } else {
+        empty_index(entry, error_altered);
+        set_definition(entry, definition);
+        catalog_refill(entry, error_altered);
+    }
+    runs_release_definitions(entry);
 }
 
 void catalog_rescan(struct search_catalog *catalog, struct catalog_entry *entry)

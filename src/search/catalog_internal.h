@@ -75,6 +75,11 @@ struct catalog_entry {
 
     struct backfill *backfill;      /* borrowed; NULL: the index needs none */
     struct list_link backfill_link; /* in its list of indexes */
+    /* So many of the first fields are complete in spite of the backfill, which is for the others.
+     */
+    size_t ready_field_count;
+    /* Owned; pointers to earlier definitions, which running queries may still use. */
+    struct buffer former_definitions;
     /* The backfill waits while the index has to read so many stale keys, the last being its own. */
     uint64_t owed_count;
 
@@ -208,6 +213,8 @@ void backfills_swap(struct search_catalog *catalog, uint32_t first_db, uint32_t 
 
 /* Makes the entry's queries let go of it, and fail with this error, which is borrowed for ever. */
 void runs_abandon(struct catalog_entry *entry, const char *error);
+/* Frees the entry's former definitions, unless it has queries. */
+void runs_release_definitions(struct catalog_entry *entry);
 /* Begins all queries that wait. The index has no stale key, and no command is half done. */
 void runs_begin_waiting(struct catalog_entry *entry, time_ms wall_ms);
 /* The keys of these slots are gone without a copy, so the queries that may read them begin anew. */

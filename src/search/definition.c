@@ -244,3 +244,20 @@ ptrdiff_t search_definition_find_field(const struct search_definition *definitio
     size_t place = schema_place_of(definition, name, &is_there);
     return is_there ? definition->by_name[place] : -1;
 }
+
+bool search_definition_extends(const struct search_definition *longer,
+                               const struct search_definition *shorter)
+{
+    if (longer->field_count <= shorter->field_count || shorter->skips_initial_scan ||
+        longer->argument_count <= shorter->argument_count ||
+        longer->words.has_names != shorter->words.has_names)
+        return false;
+    /* FILTER reads a name in another way once that is a field. */
+    for (uint32_t i = 0; i < shorter->filter.operand_count; i++)
+        if ((longer->filter.operands[i].own_field == NULL) !=
+            (shorter->filter.operands[i].own_field == NULL))
+            return false;
+    /* The first further argument must be a field, and no option of the last one. */
+    return bytes_equal(longer->arguments[shorter->argument_count],
+                       longer->fields[shorter->field_count].identifier);
+}

@@ -113,6 +113,10 @@ struct search_definition *search_definition_create(const struct bytes *argv, siz
 struct search_definition *search_definition_alter(const struct search_definition *definition,
                                                   const struct bytes *argv, size_t argc,
                                                   struct search_error *error);
+/* The arguments of the first begin with those of the second. Returns whether an index of the second
+ * has the right documents for the first, and the right values in its own fields. */
+bool search_definition_extends(const struct search_definition *longer,
+                               const struct search_definition *shorter);
 void search_definition_destroy(struct search_definition *definition); /* NULL is allowed */
 
 /* The arguments of an FT.CREATE, from the name on, that gives an equal definition. They are in the

@@ -251,6 +251,15 @@ static void set_awaiting(struct search_run *run, bool awaits_backfill)
     run->awaits_backfill = awaits_backfill;
 }
 
+void runs_release_definitions(struct catalog_entry *entry)
+{
+    struct buffer *former = &entry->former_definitions;
+    if (former->size == 0 || !list_is_empty(&entry->runs)) return;
+    for (size_t i = 0; i < former->size / sizeof(void *); i++)
+        search_definition_destroy(((struct search_definition **)(void *)former->data)[i]);
+    buffer_fini(former);
+}
+
 static void leave_entry(struct search_run *run)
 {
     set_awaiting(run, false);
@@ -259,6 +268,7 @@ static void leave_entry(struct search_run *run)
     end_scan(run);
     run->entry->catalog->request_bytes -= run->request_bytes;
     list_remove(&run->large_link);
+    runs_release_definitions(run->entry);
     run->entry = NULL;
 }
 
@@ -465,15 +475,30 @@ static enum run_state fail(struct search_error *error, const char *text)
     return RUN_FAILED;
 }
 
+/* After FT.ALTER, a query on the old fields need not wait for the new ones. */
+static bool needs_backfill(const struct search_run *run)
+{
+    const struct catalog_entry *entry = run->entry;
+    size_t ready_count = entry->ready_field_count;
+    if (entry->backfill == NULL) return false;
+    if (ready_count == 0 || run->request == NULL) return true;
+    if (run->lists_tags && run->tag_field >= ready_count) return true;
+    if (run->aggregation != NULL &&
+        aggregate_pipeline_loads_field_from(aggregation_pipeline(run->aggregation), ready_count))
+        return true;
+    return search_request_uses_field_from(run->request, entry->definition, ready_count);
+}
+
 static enum run_state advance(struct search_run *run, time_ms wall_ms, int64_t *work,
                               struct search_error *error)
 {
     struct catalog_entry *entry = run->entry;
     if (run->has_all_rows) return state_of(aggregation_finish(run->aggregation, work, error));
     if (!run->has_begun) {
-        if (run->request != NULL && backfill_is_paused(entry))
+        bool must_wait = needs_backfill(run);
+        if (must_wait && run->request != NULL && backfill_is_paused(entry))
             return fail(error, error_index_paused);
-        set_awaiting(run, entry->backfill != NULL);
+        set_awaiting(run, must_wait);
         if (run->awaits_backfill) return RUN_WAITS;
         if (!try_to_begin(run, wall_ms, work)) return RUN_MORE;
     }

@@ -194,22 +194,18 @@ void aggregation_keep_row(struct aggregation *aggregation, struct bytes key)
     item_write(&aggregation->space, ITEM_LOOSE, buffer_bytes(values), key, &aggregation->part);
 }
 
-const struct pipeline_load *aggregation_counted_load(const struct aggregation *aggregation)
+bool aggregation_only_counts(const struct aggregation *aggregation)
 {
-    const struct aggregate_pipeline *pipeline = &aggregation->pipeline;
-    const struct pipeline_step *step = pipeline->steps;
-    if (step->kind != PIPE_GROUP || step->key_count != 1 || aggregation->loose_slots != NULL)
-        return NULL;
+    const struct pipeline_step *step = aggregation->last_step;
+    if (step->kind != PIPE_GROUP || aggregation->loose_slots != NULL) return false;
     for (size_t i = 0; i < step->reducer_count; i++)
-        if (step->reducers[i].kind != REDUCE_COUNT) return NULL;
-    for (size_t i = 0; i < pipeline->load_count; i++)
-        if (pipeline->loads[i].slot == step->keys[0].slot) return &pipeline->loads[i];
-    ensure_unreachable();
+        if (step->reducers[i].kind != REDUCE_COUNT) return false;
+    return true;
 }
 
-void aggregation_add_count(struct aggregation *aggregation, struct datum value, uint64_t count)
+void aggregation_add_equal_rows(struct aggregation *aggregation, uint64_t count)
 {
-    collector_add_count(aggregation->target, value, count);
+    if (evaluate(aggregation)) collector_add_count(aggregation->target, aggregation->values, count);
 }
 
 /* ---- Parts ---- */

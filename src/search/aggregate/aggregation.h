@@ -45,10 +45,10 @@ struct datum *aggregation_begin_row(struct aggregation *aggregation);
 /* True: the caller sets the LOAD_LATE ones, and calls aggregation_keep_row. */
 bool aggregation_add_row(struct aggregation *aggregation, struct bytes key, uint32_t slot);
 void aggregation_keep_row(struct aggregation *aggregation, struct bytes key);
-/* If all that matters of the rows is how many have each value of one load, returns that load, and
- * those counts may be added in place of the rows. Otherwise it returns NULL. */
-const struct pipeline_load *aggregation_counted_load(const struct aggregation *aggregation);
-void aggregation_add_count(struct aggregation *aggregation, struct datum value, uint64_t count);
+/* Whether the first step that collects only counts. Rows with equal values may then be begun once,
+ * and added together. */
+bool aggregation_only_counts(const struct aggregation *aggregation);
+void aggregation_add_equal_rows(struct aggregation *aggregation, uint64_t count);
 
 /* Adds a shard's part in place of rows. It takes from `rest` what it has read. */
 enum scan_state aggregation_merge(struct aggregation *aggregation, struct bytes *rest,

@@ -136,17 +136,22 @@ static void begin_key(struct collector *collector, const struct datum *values, s
         collector->elements[key] = (struct datum){ .kind = DATUM_NULL };
 }
 
-/* A row joins one group for each combination of the elements of its keys. */
+/* A row joins one group for each combination of the elements of its keys. It can stand for
+ * several only where they are merely counted. */
 static void add_to_groups(struct collector *collector, const struct datum *values,
-                          struct bytes order)
+                          struct bytes order, uint64_t count)
 {
     const struct pipeline_step *step = collector->step;
     for (size_t key = 0; !collector->space->has_failed;) {
         for (; key < step->key_count; key++) begin_key(collector, values, key);
         struct row_record *group = find_group_of(collector, collector->elements);
-        for (size_t i = 0; group != NULL && i < step->reducer_count; i++)
+        for (size_t i = 0; group != NULL && i < step->reducer_count; i++) {
             reducer_add_row(&step->reducers[i], &states_of(group)[i], &collector->store, values,
                             order);
+            if (count == 1) continue;
+            ensure(step->reducers[i].kind == REDUCE_COUNT);
+            states_of(group)[i].sums.count += (double)(count - 1);
+        }
         while (key > 0 && !datum_next(&collector->rests[key - 1], &collector->elements[key - 1]))
             key--;
         if (key == 0) return;
@@ -165,7 +170,7 @@ bool collector_add(struct collector *collector, const struct datum *values, stru
     struct workspace *space = collector->space;
     collector->added_count++;
     if (step->kind == PIPE_GROUP) {
-        add_to_groups(collector, values, order);
+        add_to_groups(collector, values, order, 1);
         return false;
     }
     collector->order.size = 0;
@@ -186,18 +191,11 @@ void collector_keep(struct collector *collector, const struct datum *values)
                   buffer_bytes(&collector->order), buffer_bytes(bytes));
 }
 
-void collector_add_count(struct collector *collector, struct datum key, uint64_t count)
+void collector_add_count(struct collector *collector, const struct datum *values, uint64_t count)
 {
-    const struct pipeline_step *step = collector->step;
-    ensure(step->kind == PIPE_GROUP);
-    ensure(step->key_count == 1);
+    ensure(collector->step->kind == PIPE_GROUP);
     collector->added_count += count;
-    struct row_record *group = find_group_of(collector, &key);
-    for (size_t i = 0; group != NULL && i < step->reducer_count; i++) {
-        ensure(step->reducers[i].kind == REDUCE_COUNT);
-        states_of(group)[i].sums.count += (double)count;
-    }
-    collector->space->row_work += (int64_t)step->reducer_count;
+    add_to_groups(collector, values, BYTES_EMPTY, count);
 }
 
 uint64_t collector_added_count(const struct collector *collector)

@@ -20,8 +20,8 @@ void collector_destroy(struct collector *collector); /* NULL is allowed */
  * the step's keys and reducers before. */
 bool collector_add(struct collector *collector, const struct datum *values, struct bytes order);
 void collector_keep(struct collector *collector, const struct datum *values);
-/* Adds so many rows at once, if the step groups by one key and only counts. */
-void collector_add_count(struct collector *collector, struct datum key, uint64_t count);
+/* Adds so many equal rows at once, if the step groups and only counts. */
+void collector_add_count(struct collector *collector, const struct datum *values, uint64_t count);
 uint64_t collector_added_count(const struct collector *collector);
 
 /* ---- Between shards. A part is a sequence of items, each a letter and some data ---- */

@@ -280,6 +280,20 @@ void expression_destroy(struct expression *expression)
 
 /* ---- Evaluation ---- */
 
+bool expression_splits_at(const struct expression *expression, char separator)
+{
+    const struct expression_operation *operations = operations_of(expression);
+    size_t count = operation_count(expression);
+    if (count < 2 || count > 3 || operations[0].kind != OPERATION_SLOT) return false;
+    const struct expression_operation *call = &operations[count - 1];
+    if (call->kind != OPERATION_CALL || call->operand != count - 1 ||
+        call->function != datum_function_find(BYTES("split")))
+        return false;
+    if (count == 2) return separator == ',';
+    return operations[1].kind == OPERATION_CONSTANT && operations[1].constant.kind == DATUM_TEXT &&
+           bytes_equal(operations[1].constant.bytes, bytes_of(&separator, 1));
+}
+
 struct datum expression_evaluate(struct expression *expression, const struct datum *values,
                                  struct workspace *space)
 {

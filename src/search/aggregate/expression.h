@@ -20,6 +20,9 @@ struct expression_scope {
 struct expression *expression_create(struct bytes text, struct expression_scope *scope);
 void expression_destroy(struct expression *expression); /* NULL is allowed */
 
+/* Whether it is split() of one value at this separator alone. */
+bool expression_splits_at(const struct expression *expression, char separator);
+
 /* The result lasts until the end of the workspace's row, as long as the values and the expression
  * do. It means nothing if the workspace has failed. */
 struct datum expression_evaluate(struct expression *expression, const struct datum *values,

@@ -116,6 +116,15 @@ struct search_request *hybrid_pipeline_init(struct aggregate_pipeline *pipeline,
                                             const struct search_definition *definition,
                                             const struct bytes *argv, size_t argc);
 void aggregate_pipeline_fini(struct aggregate_pipeline *pipeline);
+/* Whether it loads this field of the index, or a later one. */
+static inline bool aggregate_pipeline_loads_field_from(const struct aggregate_pipeline *pipeline,
+                                                       size_t first)
+{
+    for (size_t i = 0; i < pipeline->load_count; i++)
+        if (pipeline->loads[i].kind >= LOAD_NUMBER && pipeline->loads[i].index >= (ptrdiff_t)first)
+            return true;
+    return false;
+}
 /* Is to FT.AGGREGATE what search_request_peek is to FT.SEARCH. */
 void aggregate_pipeline_peek(const struct bytes *argv, size_t argc, time_ms *timeout_ms,
                              bool *takes_some_shards);

@@ -21,7 +21,8 @@ struct row_source {
     struct search_document document;
     struct json_selection selection;
     struct buffer text;
-    struct tag_tally *tally;       /* owned; if it is set, it takes the matches */
+    struct tag_tally *tally; /* owned, or NULL; it takes most matches */
+    bool has_all_matches;
     struct search_matches matches; /* not with KNN */
 };
 
@@ -32,7 +33,8 @@ struct source_row {
     /* Its distances are measured by the first of these, or else stand in the second. */
     struct search_matches *matches;
     const double *distances;
-    const struct entry *entry; /* once it has been looked up */
+    const struct entry *entry;     /* once it has been looked up */
+    const struct tag_pieces *tags; /* without a document: the value that the tally has counted */
 };
 
 bool row_source_reads_keys(const struct aggregation *aggregation)
@@ -51,8 +53,10 @@ struct row_source *row_source_create(const struct source_options *options)
     source->options = *options;
     source->pipeline = aggregation_pipeline(options->aggregation);
     source->space = aggregation_workspace(options->aggregation);
-    if (options->nearest == NULL)
-        matches_init(&source->matches, options->index, options->request, &options->scope);
+    if (options->nearest != NULL) return source;
+    matches_init(&source->matches, options->index, options->request, &options->scope);
+    source->tally = tag_tally_create(options->aggregation, &source->matches);
+    source->has_all_matches = source->tally != NULL && tag_tally_has_all(source->tally);
     return source;
 }
 
@@ -69,7 +73,7 @@ void row_source_destroy(struct row_source *source)
 
 uint64_t row_source_match_count(const struct row_source *source)
 {
-    return source->tally != NULL ? tag_tally_match_count(source->tally) : source->match_count;
+    return source->match_count + (source->tally != NULL ? tag_tally_match_count(source->tally) : 0);
 }
 
 /* ---- Values ---- */
@@ -88,26 +92,56 @@ static struct datum keep_list(struct workspace *space, enum datum_kind kind)
 }
 
 /* A JSON field with several values gives a list. */
-static struct datum load_indexed(struct row_source *source, const struct pipeline_load *load,
-                                 const struct entry *entry)
+static struct datum load_texts(struct row_source *source, const struct pipeline_load *load,
+                               const struct search_value *values, size_t count)
 {
-    struct search_document *document = &source->document;
     struct workspace *space = source->space;
-    search_document_read_field(document, source->options.index->definition, entry,
-                               (uint32_t)load->index, source->options.scope.wall_ms);
-    space->row_work += document->work;
-    for (size_t i = 0; i < document->value_count; i++) {
-        struct bytes text = document->values[i].text;
+    for (size_t i = 0; i < count; i++) {
+        struct bytes text = values[i].text;
         if (!workspace_spend(space, text.size)) break;
         if (load->is_lowered) {
             buffer_clear(&source->text);
             characters_append_lower(text, &source->text);
             text = buffer_bytes(&source->text);
         }
-        if (document->value_count == 1) return datum_text(workspace_keep(space, text));
+        if (count == 1) return datum_text(workspace_keep(space, text));
         datum_write(space, datum_text(text), &space->unfinished);
     }
-    return document->value_count == 0 ? (struct datum){ 0 } : keep_list(space, DATUM_LIST);
+    return count == 0 ? (struct datum){ 0 } : keep_list(space, DATUM_LIST);
+}
+
+static struct datum load_indexed(struct row_source *source, const struct pipeline_load *load,
+                                 const struct entry *entry)
+{
+    struct search_document *document = &source->document;
+    search_document_read_field(document, source->options.index->definition, entry,
+                               (uint32_t)load->index, source->options.scope.wall_ms);
+    source->space->row_work += document->work;
+    return load_texts(source, load, document->values, document->value_count);
+}
+
+/* False: only the key has the value. */
+static bool load_tags(struct row_source *source, const struct pipeline_load *load,
+                      const struct source_row *row, struct datum *datum)
+{
+    const struct search_index *index = source->options.index;
+    if (!tag_tally_knows_load(index, load)) return false;
+    struct tag_pieces own;
+    const struct tag_pieces *pieces = row->doc != NULL ? &own : row->tags;
+    if (row->doc != NULL && !doc_columns_read_tags(&index->docs.columns, doc_numbers_of(row->doc),
+                                                   (uint32_t)load->index, &own))
+        return false;
+    struct search_value values[TAG_PIECES_MAX];
+    char room[TAG_VALUE_SIZE_MAX];
+    size_t count = pieces->count;
+    for (size_t i = 0; i < count; i++) values[i].text = pieces->items[i];
+    if (count > 1 && !index->definition->is_json) {
+        values[0].text =
+            tag_pieces_join(pieces, index->definition->fields[load->index].separator, room);
+        count = 1;
+    }
+    *datum = load_texts(source, load, values, count);
+    return true;
 }
 
 static struct datum load_hash_field(struct row_source *source, const struct pipeline_load *load,
@@ -265,10 +299,12 @@ static struct datum load_distance(struct row_source *source, const struct source
 static struct datum load_value(struct row_source *source, const struct pipeline_load *load,
                                struct source_row *row)
 {
+    struct datum tags;
+    source->space->unfinished.size = 0;
+    if (load_tags(source, load, row, &tags)) return tags;
     if (load->kind >= LOAD_INDEXED && row->entry == NULL &&
         (row->entry = find_entry(source, doc_key(row->doc))) == NULL)
         return (struct datum){ 0 };
-    source->space->unfinished.size = 0;
     switch (load->kind) {
     case LOAD_ABSENT:
     case LOAD_FUSED: return (struct datum){ 0 };
@@ -308,7 +344,7 @@ static void add_row(struct row_source *source, struct source_row *row)
     aggregation_keep_row(aggregation, doc_key(row->doc));
 }
 
-/* Each of these two returns true at the end. */
+/* Each of these three returns true at the end. */
 static bool add_next_nearest(struct row_source *source)
 {
     if (source->match_count == search_scan_row_count(source->options.nearest)) return true;
@@ -317,20 +353,30 @@ static bool add_next_nearest(struct row_source *source)
     return false;
 }
 
+static bool add_next_count(struct row_source *source, int64_t *work)
+{
+    struct aggregation *aggregation = source->options.aggregation;
+    struct tag_count next;
+    if (source->tally == NULL || !tag_tally_next(source->tally, &next, work)) return true;
+    probe_enter(source->options.request->probe, STAGE_MATCHING, NULL);
+    load_values(source, &(struct source_row){ .tags = &next.value }, LOAD_EARLY,
+                aggregation_begin_row(aggregation));
+    aggregation_add_equal_rows(aggregation, next.count);
+    return false;
+}
+
 static bool add_next_match(struct row_source *source, int64_t *work)
 {
-    if (source->tally != NULL) return tag_tally_step(source->tally, work);
+    if (source->has_all_matches) return add_next_count(source, work);
     struct search_match match;
     struct search_error error;
     enum match_result result = matches_next(&source->matches, &match, work, &error);
     if (result == MATCH_FAILED) workspace_fail(source->space, "%s", error.text);
-    if (result != MATCH_FOUND) return result == MATCH_END;
-    if (source->match_count++ == 0)
-        source->tally = tag_tally_create(source->options.aggregation, &source->matches, match.doc);
+    source->has_all_matches = result == MATCH_END;
+    if (result != MATCH_FOUND) return false;
+    source->match_count++;
     probe_enter(source->options.request->probe, STAGE_MATCHING, NULL);
-    if (source->tally == NULL)
-        add_row(source,
-                &(struct source_row){ match.doc, match.score, .matches = &source->matches });
+    add_row(source, &(struct source_row){ match.doc, match.score, .matches = &source->matches });
     return false;
 }
 

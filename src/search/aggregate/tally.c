@@ -1,179 +1,204 @@
-/* The tally marks the matches in a bitmap, and then reads the postings of all tags. Terms stay
- * allocated while the snapshot of the matches is open. */
+/* An array of counts by ordinal. A piece keeps its ordinal while the matches' snapshot sees a
+ * document that has it. */
 #include "search/aggregate/tally.h"
 
-#include "base/ensure.h"
 #include "base/memory.h"
 
-/* Reading a key costs as much as reading about so many postings, or passing one term. */
-#define POSTINGS_PER_KEY 32
+/* A row that is loaded costs as much as clearing and passing so many counts. */
+#define COUNTS_PER_ROW 64
+/* So many counts are copied in one step. */
+#define KEPT_COUNTS_MAX 16384
 
 struct tag_tally {
-    struct aggregation *aggregation;            /* borrowed */
-    struct search_matches *matches;             /* borrowed */
-    const struct search_dictionary *dictionary; /* borrowed */
-    bool is_lowered;                            /* Only for 0.6 */
-    struct id_bitmap marked;                    /* its words are owned */
-    bool takes_all_ids;  /* of the index, which are then copied in place of the matches */
-    size_t copied_count; /* of the words */
-    bool has_marked_all;
-    uint64_t match_count, tagged_count;
-
-    const struct search_term *term; /* NULL before the first */
-    struct postings_cursor cursor;  /* in the term's postings */
-    uint64_t next_id;               /* to be looked at there; ID_END: the term is done */
-    uint64_t term_count;            /* of the term's matches so far */
+    struct workspace *space;              /* borrowed */
+    const struct search_matches *matches; /* borrowed */
+    const struct tag_values *values;      /* borrowed */
+    uint32_t field;
+    /* A row with several pieces joins the same groups as one row for each piece would. In a hash
+     * that is not so for a blank piece, which split() leaves out. */
+    bool counts_pieces, skips_blanks;
+    bool has_chosen, has_all;
+    uint64_t match_count;
+    uint64_t *counts; /* owned; NULL: the matches are left to be rows */
+    uint32_t ordinal_end, next_ordinal;
 };
 
-/* Whether each document's value is exactly the spelling of its one tag. */
-static bool has_plain_tags(const struct search_index *index, const struct pipeline_load *load)
+bool tag_tally_knows_load(const struct search_index *index, const struct pipeline_load *load)
 {
-    if (load->kind != LOAD_INDEXED && load->kind != LOAD_HASH_FIELD) return false;
-    if (load->index < 0) return false;
-    const struct search_field *field = &index->definition->fields[load->index];
-    const struct field_index *tags = &index->fields[load->index];
-    if (field->type != FIELD_TAG || (field->flags & FIELD_NOINDEX)) return false;
-    return !tags->has_cut_values && (load->is_lowered || !tags->has_other_spellings);
+    return (load->kind == LOAD_INDEXED || load->kind == LOAD_HASH_FIELD) && load->index >= 0 &&
+           doc_columns_tags(&index->docs.columns, (uint32_t)load->index) != NULL;
 }
 
-/* Whether each id up to the snapshot's last one is a match. That stays so, since a document that
- * dies later keeps its id as a tombstone. No document has to be read then, which is most of the
- * cost. */
-static bool matches_all_ids(const struct search_matches *matches)
+/* Returns the one field that all values of a row come from, or -1. */
+static ptrdiff_t find_field(const struct aggregate_pipeline *pipeline,
+                            const struct search_index *index)
 {
-    const struct search_index *index = matches->index;
-    const uint8_t *slots = matches->scope.slots;
-    if (!plan_matches_all(&matches->plan) || index->expiry_min_ms < matches->scope.wall_ms)
+    ptrdiff_t field = -1;
+    for (size_t i = 0; i < pipeline->load_count; i++) {
+        const struct pipeline_load *load = &pipeline->loads[i];
+        if (load->time != LOAD_EARLY) continue;
+        if (!tag_tally_knows_load(index, load) || (field >= 0 && field != load->index)) return -1;
+        field = load->index;
+    }
+    return field;
+}
+
+static bool groups_by_pieces(const struct aggregate_pipeline *pipeline,
+                             const struct search_definition *definition, uint32_t field)
+{
+    const struct pipeline_step *first = pipeline->steps;
+    if (definition->is_json) return first->kind == PIPE_GROUP && first->key_count == 1;
+    return first->kind == PIPE_APPLY && first[1].kind == PIPE_GROUP && first[1].key_count == 1 &&
+           first[1].keys[0].slot == first->slot &&
+           expression_splits_at(first->expression, definition->fields[field].separator);
+}
+
+static bool is_blank(const struct tag_tally *tally, uint32_t ordinal)
+{
+    struct bytes piece = tag_values_at(tally->values, ordinal);
+    while (piece.size > 0 && piece.data[piece.size - 1] == ' ') piece.size--;
+    return piece.size == 0;
+}
+
+/* False: the match has to be a row. */
+static bool count_record(struct tag_tally *tally, const struct search_doc *doc)
+{
+    struct tag_ordinals ordinals;
+    doc_columns_read_ordinals(doc_numbers_of(doc), tally->field, &ordinals);
+    if (ordinals.count == 0) {
+        tally->counts[ORDINAL_NONE]++;
+        return true;
+    }
+    if (ordinals.items[0] == ORDINAL_UNKNOWN || (ordinals.count > 1 && !tally->counts_pieces))
         return false;
-    if (index->docs.tombstone_count > 0 || index->docs.dropped_count > 0) return false;
-    return slots == NULL ||
-           search_index_count_in_slots(index, slots) == table_count(index->docs.by_key);
+    bool is_counted = false;
+    for (size_t i = 0; i < ordinals.count; i++) {
+        if (tally->skips_blanks && is_blank(tally, ordinals.items[i])) continue;
+        tally->counts[ordinals.items[i]]++;
+        is_counted = true;
+    }
+    return is_counted;
 }
 
-static size_t bitmap_size(const struct id_bitmap *bitmap)
+static void count_records(struct tag_tally *tally, struct match_batch *batch, int64_t *work)
 {
-    return (bitmap->count + 63) / 64 * sizeof(uint64_t);
+    const struct search_doc *docs[BATCH_MAX];
+    uint8_t places[BATCH_MAX];
+    uint32_t left = 0;
+    doc_table_fetch(&tally->matches->index->docs, &tally->matches->snapshot, batch->ids, docs);
+    for (uint32_t i = 0; i < batch->ids.count; i++)
+        if (!count_record(tally, docs[i])) places[left++] = (uint8_t)i;
+    *work -= 2 * (int64_t)batch->ids.count;
+    match_batch_keep(batch, places, left);
 }
 
-static void mark(struct tag_tally *tally, uint64_t id)
+static bool take_counts(struct tag_tally *tally)
 {
-    uint64_t offset = id - tally->marked.first;
-    ensure(offset < tally->marked.count);
-    tally->marked.words[offset / 64] |= (uint64_t)1 << offset % 64;
-    tally->match_count++;
+    size_t size = tally->values->ordinal_end * sizeof(*tally->counts);
+    if (!workspace_take(tally->space, size)) return false;
+    tally->ordinal_end = tally->values->ordinal_end;
+    tally->counts = memory_alloc_zero(size);
+    return true;
 }
 
-struct tag_tally *tag_tally_create(struct aggregation *aggregation, struct search_matches *matches,
-                                   const struct search_doc *first)
+static void sift(void *context, struct match_batch *batch, int64_t *work)
 {
-    const struct pipeline_load *load = aggregation_counted_load(aggregation);
-    if (load == NULL || !has_plain_tags(matches->index, load)) return NULL;
-    const struct search_dictionary *dictionary = &matches->index->fields[load->index].tags;
-    struct id_bitmap marked = { .first = first->id - first->id % 64 };
-    marked.count = matches->snapshot.last_id - marked.first + 1;
-    uint64_t estimate = matches->plan.root->estimate;
-    if (marked.count / POSTINGS_PER_KEY + table_count(dictionary->table) > estimate) return NULL;
-    if (!workspace_take(aggregation_workspace(aggregation), bitmap_size(&marked))) return NULL;
+    struct tag_tally *tally = context;
+    const struct search_matches *matches = tally->matches;
+    if (!tally->has_chosen &&
+        tally->values->ordinal_end / COUNTS_PER_ROW <= matches->plan.root->estimate)
+        take_counts(tally);
+    tally->has_chosen = true;
+    if (tally->counts == NULL) return;
 
-    marked.words = memory_alloc_zero(bitmap_size(&marked));
+    uint64_t items[BATCH_MAX], *counts = tally->counts;
+    uint32_t count = batch->ids.count, left = 0;
+    doc_columns_gather(&matches->index->docs.columns, tally->field, batch->ids, items);
+    for (uint32_t i = 0; i < count; i++) counts[items[i]]++;
+    *work -= 2 + count / 4;
+    uint8_t places[BATCH_MAX];
+    for (uint32_t i = 0; left < counts[ITEM_IN_RECORD]; i++)
+        if (items[i] == ITEM_IN_RECORD) places[left++] = (uint8_t)i;
+    counts[ITEM_IN_RECORD] = 0;
+    match_batch_keep(batch, places, left);
+    if (left > 0) count_records(tally, batch, work);
+    tally->match_count += count - batch->ids.count;
+}
+
+/* Whether the references to the pieces are the counts that the matches would give. */
+static bool matches_all_records(const struct tag_tally *tally)
+{
+    const struct search_matches *matches = tally->matches;
+    const struct doc_table *docs = &matches->index->docs;
+    if (matches->request->query->kind != QUERY_ALL || matches->request->has_keys) return false;
+    if (matches->filter.slots != NULL || docs->expiry_min_ms < matches->filter.wall_ms)
+        return false;
+    if (tally->values->split_count > 0 && !tally->counts_pieces) return false;
+    for (uint32_t i = ORDINAL_FIRST; tally->skips_blanks && i < tally->values->ordinal_end; i++)
+        if (tag_values_reference_count(tally->values, i) > 0 && is_blank(tally, i)) return false;
+    return docs->tombstone_count + docs->dropped_count + tally->values->unknown_count == 0 &&
+           docs->versions.root == NULL && !search_index_is_writing(matches->index);
+}
+
+static void copy_kept_counts(struct tag_tally *tally)
+{
+    uint64_t *counts = tally->counts;
+    tally->match_count = doc_table_id_count(&tally->matches->index->docs);
+    counts[ORDINAL_NONE] = tally->match_count - tally->values->held_count;
+    for (uint32_t ordinal = ORDINAL_FIRST; ordinal < tally->ordinal_end; ordinal++)
+        counts[ordinal] = tag_values_reference_count(tally->values, ordinal);
+    tally->has_all = true;
+}
+
+struct tag_tally *tag_tally_create(struct aggregation *aggregation, struct search_matches *matches)
+{
+    if (!aggregation_only_counts(aggregation)) return NULL;
+    ptrdiff_t field = find_field(aggregation_pipeline(aggregation), matches->index);
+    if (field < 0) return NULL;
     struct tag_tally *tally = memory_alloc(sizeof(*tally));
-    *tally = (struct tag_tally){ aggregation,      matches, dictionary,
-                                 load->is_lowered, marked,  .next_id = ID_END };
-    tally->takes_all_ids = matches_all_ids(matches);
-    if (!tally->takes_all_ids) mark(tally, first->id);
+    *tally = (struct tag_tally){ aggregation_workspace(aggregation), matches,
+                                 doc_columns_tags(&matches->index->docs.columns, (uint32_t)field),
+                                 (uint32_t)field };
+    const struct search_definition *definition = matches->index->definition;
+    tally->counts_pieces =
+        groups_by_pieces(aggregation_pipeline(aggregation), definition, tally->field);
+    tally->skips_blanks = tally->counts_pieces && !definition->is_json;
+    matches->scores_all = false;
+    matches->sift = sift;
+    matches->sift_context = tally;
+    if (tally->values->ordinal_end <= KEPT_COUNTS_MAX && matches_all_records(tally) &&
+        take_counts(tally))
+        copy_kept_counts(tally);
     return tally;
 }
 
 void tag_tally_destroy(struct tag_tally *tally)
 {
     if (tally == NULL) return;
-    workspace_give(aggregation_workspace(tally->aggregation), bitmap_size(&tally->marked));
-    memory_free(tally->marked.words);
+    workspace_give(tally->space, tally->ordinal_end * sizeof(*tally->counts));
+    memory_free(tally->counts);
     memory_free(tally);
+}
+
+bool tag_tally_has_all(const struct tag_tally *tally)
+{
+    return tally->has_all;
+}
+
+bool tag_tally_next(struct tag_tally *tally, struct tag_count *next, int64_t *work)
+{
+    uint32_t ordinal = tally->next_ordinal;
+    while (ordinal < tally->ordinal_end && tally->counts[ordinal] == 0) ordinal++;
+    *work -= 1 + (ordinal - tally->next_ordinal) / 16;
+    if (ordinal == tally->ordinal_end) return false;
+    tally->next_ordinal = ordinal + 1;
+    next->count = tally->counts[ordinal];
+    next->value.count = ordinal != ORDINAL_NONE;
+    if (ordinal != ORDINAL_NONE) next->value.items[0] = tag_values_at(tally->values, ordinal);
+    return true;
 }
 
 uint64_t tag_tally_match_count(const struct tag_tally *tally)
 {
     return tally->match_count;
-}
-
-/* Each of these two returns true at the end. */
-static bool copy_some(struct tag_tally *tally, int64_t *work)
-{
-    struct id_bitmap *marked = &tally->marked;
-    for (; 64 * tally->copied_count < marked->count; tally->copied_count++) {
-        if (*work <= 0) return false;
-        *work -= 2;
-        uint64_t offset = 64 * tally->copied_count, left = marked->count - offset;
-        uint64_t bits = id_trie_bits(&tally->matches->index->docs.ids, marked->first + offset);
-        if (left < 64) bits &= ((uint64_t)1 << left) - 1;
-        marked->words[tally->copied_count] = bits;
-        tally->match_count += (uint64_t)__builtin_popcountll(bits);
-    }
-    return true;
-}
-
-static bool mark_some(struct tag_tally *tally, int64_t *work)
-{
-    struct search_match match;
-    struct search_error error;
-    enum match_result result;
-    while ((result = matches_next(tally->matches, &match, work, &error)) == MATCH_FOUND) {
-        mark(tally, match.doc->id);
-        if (*work <= 0) return false;
-    }
-    if (result == MATCH_FAILED)
-        workspace_fail(aggregation_workspace(tally->aggregation), "%s", error.text);
-    return result == MATCH_END;
-}
-
-/* False: there is none. */
-static bool begin_next_term(struct tag_tally *tally, int64_t *work)
-{
-    struct pair_run run = tally->term == NULL ? pair_tree_first(&tally->dictionary->order)
-                                              : dictionary_after(tally->dictionary, tally->term);
-    *work -= 15;
-    if (run.count == 0) return false;
-    tally->term = run.pairs[0].pointer;
-    tally->cursor = (struct postings_cursor){ .postings = &tally->term->postings };
-    tally->next_id = tally->marked.first;
-    tally->term_count = 0;
-    return true;
-}
-
-/* Counts in the rest of one block. */
-static void count_some(struct tag_tally *tally, int64_t *work)
-{
-    struct postings_cursor *cursor = &tally->cursor;
-    postings_seek(cursor, (struct posting){ .id = tally->next_id }, tally->matches->index->version,
-                  work);
-    tally->term_count += postings_count_bits(cursor, &tally->marked, work);
-    bool is_done = cursor->posting.id - tally->marked.first >= tally->marked.count;
-    tally->next_id = is_done ? ID_END : cursor->posting.id + 1;
-}
-
-static void add_count(struct tag_tally *tally, struct datum value, uint64_t count, int64_t *work)
-{
-    if (count > 0) aggregation_add_count(tally->aggregation, value, count);
-    workspace_end_row(aggregation_workspace(tally->aggregation), work);
-}
-
-bool tag_tally_step(struct tag_tally *tally, int64_t *work)
-{
-    if (!tally->has_marked_all)
-        tally->has_marked_all = (tally->takes_all_ids ? copy_some : mark_some)(tally, work);
-    while (tally->has_marked_all && *work > 0) {
-        if (tally->next_id == ID_END && !begin_next_term(tally, work)) {
-            ensure(tally->tagged_count <= tally->match_count);
-            add_count(tally, (struct datum){ .kind = DATUM_NULL },
-                      tally->match_count - tally->tagged_count, work);
-            return true;
-        }
-        count_some(tally, work);
-        if (tally->next_id != ID_END) continue;
-        struct bytes value = (tally->is_lowered ? term_text : term_spelling)(tally->term);
-        add_count(tally, datum_text(value), tally->term_count, work);
-        tally->tagged_count += tally->term_count;
-    }
-    return false;
 }

@@ -40,7 +40,7 @@ void term_destroy(void *pointer, size_t *bytes)
 {
     struct search_term *term = pointer;
     postings_clear(&term->postings, bytes);
-    counted_free(bytes, term, term_size((size_t)term->size << term->has_spelling));
+    counted_free(bytes, term, term_size(term->size));
 }
 
 void dictionary_init(struct search_dictionary *dictionary, const struct hash_key *hash_key,
@@ -67,16 +67,13 @@ struct search_term *dictionary_find(const struct search_dictionary *dictionary, 
 }
 
 struct search_term *dictionary_add(struct search_dictionary *dictionary, uint64_t hash,
-                                   struct bytes text, struct bytes spelling, size_t *bytes)
+                                   struct bytes text, size_t *bytes)
 {
     ensure(text.size <= UINT32_MAX);
-    ensure(spelling.size == 0 || spelling.size == text.size);
-    struct search_term *term = counted_alloc(bytes, term_size(text.size + spelling.size));
+    struct search_term *term = counted_alloc(bytes, term_size(text.size));
     term->postings = (struct postings){ .has_places = dictionary->has_places };
     term->size = (uint32_t)text.size;
     if (text.size > 0) memcpy(term->text, text.data, text.size);
-    term->has_spelling = spelling.size > 0;
-    if (term->has_spelling) memcpy(term->text + text.size, spelling.data, spelling.size);
 
     *bytes -= table_memory(dictionary->table);
     table_insert(&dictionary->table, &dictionary->rules, hash, term);

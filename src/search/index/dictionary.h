@@ -9,7 +9,6 @@
 struct search_term {
     struct postings postings;
     uint32_t size;
-    bool has_spelling; /* it follows the text, and has the same size */
     char text[];
 };
 
@@ -23,12 +22,6 @@ struct search_dictionary {
 static inline struct bytes term_text(const struct search_term *term)
 {
     return bytes_of(term->text, term->size);
-}
-
-/* How a document has written the term, if the dictionary was told; otherwise its text. */
-static inline struct bytes term_spelling(const struct search_term *term)
-{
-    return bytes_of(term->text + (term->has_spelling ? term->size : 0), term->size);
 }
 
 static inline const struct search_term *term_of_postings(const struct postings *postings)
@@ -54,9 +47,9 @@ static inline uint64_t dictionary_hash(const struct search_dictionary *dictionar
 /* NULL if there is none. */
 struct search_term *dictionary_find(const struct search_dictionary *dictionary, uint64_t hash,
                                     struct bytes text);
-/* The text must be new. The spelling is empty, or has the size of the text. */
+/* The text must be new. */
 struct search_term *dictionary_add(struct search_dictionary *dictionary, uint64_t hash,
-                                   struct bytes text, struct bytes spelling, size_t *bytes);
+                                   struct bytes text, size_t *bytes);
 /* The caller owns the term afterwards. */
 void dictionary_take(struct search_dictionary *dictionary, struct search_term *term, size_t *bytes);
 

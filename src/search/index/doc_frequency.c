@@ -1,65 +1,133 @@
-/* Counting or estimating the documents of some postings. */
+/* Counting the documents of one term after the other, or of the union of some. */
 #include "search/index/doc_frequency.h"
 
 #include "base/ensure.h"
 #include "base/memory.h"
+#include "search/index/pour.h"
 
 void doc_frequency_fini(struct doc_frequency *frequency)
 {
-    memory_free(frequency->cursors);
-    frequency->cursors = NULL;
+    if (frequency->list != NULL) memory_free(frequency->list);
+    frequency->list = NULL;
+    frequency->has_begun = false;
 }
 
-/* False: the terms are rare enough to be counted. The dead are taken to be spread evenly. */
-static bool estimate(const struct search_index *index, struct term_group group, double *result)
+static uint32_t count_seen(struct iterator_context *context, struct id_batch batch)
 {
-    uint64_t occurrence_count = 0, doc_count = 0;
-    for (size_t i = 0; i < group.count; i++) {
-        occurrence_count += group.lists[i]->count;
-        doc_count += group.lists[i]->doc_count;
+    uint8_t places[BATCH_MAX];
+    return doc_table_keep_seen(&context->index->docs, context->snapshot, (struct doc_filter){ 0 },
+                               batch, places, context->reader.work);
+}
+
+/* ---- Term by term ---- */
+
+/* False: the documents have to be counted. */
+static bool knows_count(const struct iterator_context *context, const struct query_node *node,
+                        const struct postings *postings, uint64_t *count)
+{
+    const struct doc_snapshot *snapshot = context->snapshot;
+    *count = postings->doc_count;
+    if (snapshot->sees_all && postings->last_id <= snapshot->last_id &&
+        !(node->kind == QUERY_TAG && index_has_versions(context->index, node->field)))
+        return true;
+    const struct counted_term *kept = counted_terms_place(&context->index->counted_terms, postings);
+    if (kept == NULL || kept->postings != postings) return false;
+    *count = kept->doc_count;
+    return MAX(kept->change_count, snapshot->change_count) -
+               MIN(kept->change_count, snapshot->change_count) <=
+           kept->doc_count / DOCS_PER_CHANGE;
+}
+
+/* These return true when they are done. */
+static bool count_term(struct doc_frequency *frequency, struct iterator_context *context,
+                       const struct query_node *node, const struct postings *postings)
+{
+    struct pour_progress *progress = &context->pour;
+    if (!progress->has_begun) {
+        if (knows_count(context, node, postings, &frequency->term_count)) return true;
+        postings_cursor_reuse(&progress->cursor, postings);
+        progress->from = (struct posting){ .id = 1 };
+        frequency->term_count = 0;
     }
-    if (occurrence_count <= COUNTED_OCCURRENCES_MAX) return false;
-    double dead_share = (double)index->docs.dead_record_count / (double)index->record_count;
-    *result = (double)doc_count * (1 - dead_share);
+    uint32_t offsets[BATCH_ROOM];
+    struct id_batch batch = { .offsets = offsets };
+    do {
+        progress->has_begun =
+            pour_read_block(context, &progress->cursor, node, NULL, &progress->from, &batch);
+        frequency->term_count += count_seen(context, batch);
+    } while (progress->has_begun && context_spend(context, 0));
+    if (progress->has_begun) return false;
+    struct counted_term *kept = counted_terms_place(&context->index->counted_terms, postings);
+    if (kept != NULL && frequency->term_count >= DOCS_PER_CHANGE)
+        *kept = (struct counted_term){ postings, context->snapshot->change_count,
+                                       frequency->term_count };
     return true;
 }
 
-/* Returns the first occurrence of any of the terms that is not below `from`. */
-static struct posting seek_first(struct doc_frequency *frequency, struct iterator_context *context,
-                                 size_t count)
+static bool sum_terms(struct doc_frequency *frequency, struct iterator_context *context,
+                      struct term_group group)
 {
-    struct posting first = { ID_END, 0 };
-    for (size_t i = 0; i < count; i++) {
-        struct postings_cursor *cursor = &frequency->cursors[i];
-        postings_seek(cursor, frequency->from, context->index->version, context->work);
-        if (posting_is_below(cursor->posting, first)) first = cursor->posting;
+    while (count_term(frequency, context, group.node, group.lists[frequency->term_at])) {
+        frequency->result += (double)frequency->term_count;
+        if (++frequency->term_at == group.count) return true;
+        if (!context_spend(context, 2)) break;
     }
-    *context->work -= (int64_t)count;
-    return first;
+    return false;
+}
+
+/* ---- A union ---- */
+
+static bool fill(struct doc_frequency *frequency, struct iterator_context *context,
+                 struct term_group group)
+{
+    if (frequency->term_at == 0 && !id_list_prepare(frequency->list, context->reader.work))
+        return false;
+    while (frequency->term_at < group.count) {
+        if (!pour_postings(context, group.lists[frequency->term_at], group.node, group.fields,
+                           frequency->list))
+            return false;
+        frequency->term_at++;
+        if (!context_spend(context, 1)) return false;
+    }
+    return id_list_sort(frequency->list, context->reader.work);
+}
+
+static bool unite_terms(struct doc_frequency *frequency, struct iterator_context *context,
+                        struct term_group group)
+{
+    if (!frequency->is_sorted) frequency->is_sorted = fill(frequency, context, group);
+    if (!frequency->is_sorted) return false;
+    uint32_t offsets[BATCH_ROOM];
+    struct id_batch batch = { .offsets = offsets };
+    do {
+        frequency->from = id_list_read(frequency->list, context->reader.loops, frequency->from,
+                                       &batch, context->reader.work);
+        frequency->result += count_seen(context, batch);
+    } while (frequency->from != ID_END && context_spend(context, 0));
+    return frequency->from == ID_END;
+}
+
+static void begin(struct doc_frequency *frequency, struct iterator_context *context,
+                  struct term_group group)
+{
+    uint64_t occurrence_count = 0;
+    for (size_t i = 0; i < group.count; i++) occurrence_count += group.lists[i]->count;
+    context_spend(context, 2 + (int64_t)group.count);
+    *frequency = (struct doc_frequency){ .has_begun = true };
+    if (occurrence_count > UNITED_OCCURRENCES_MAX || (group.count == 1 && group.fields == NULL))
+        return;
+    struct id_bounds bounds = pour_bounds(context, occurrence_count, 0);
+    frequency->list = memory_alloc(sizeof(*frequency->list) + id_list_room_size(bounds));
+    id_list_init(frequency->list, bounds, frequency->list + 1);
 }
 
 bool doc_frequency_step(struct doc_frequency *frequency, struct iterator_context *context,
                         struct term_group group)
 {
     ensure(group.count > 0);
-    if (frequency->cursors == NULL) {
-        *context->work -= 2 + (int64_t)group.count;
-        if (estimate(context->index, group, &frequency->result)) return true;
-        *frequency = (struct doc_frequency){ .from = { 1, 0 } };
-        frequency->cursors = memory_alloc(group.count * sizeof(*frequency->cursors));
-        for (size_t i = 0; i < group.count; i++)
-            frequency->cursors[i] = (struct postings_cursor){ .postings = group.lists[i] };
-    }
-    do {
-        struct posting found = seek_first(frequency, context, group.count);
-        if (found.id > context->snapshot->last_id) {
-            doc_frequency_fini(frequency);
-            return true;
-        }
-        frequency->from = (struct posting){ found.id, found.place + 1 };
-        if (!iterator_is_in_fields(context, group.fields, found.place)) continue;
-        frequency->from = (struct posting){ found.id + 1, 0 };
-        frequency->result += iterator_sees(context, found.id);
-    } while (*context->work > 0);
-    return false;
+    if (!frequency->has_begun) begin(frequency, context, group);
+    if (!(frequency->list != NULL ? unite_terms : sum_terms)(frequency, context, group))
+        return false;
+    doc_frequency_fini(frequency);
+    return true;
 }

@@ -1,160 +1,12 @@
-/* The life of a document: added, killed alone or with its slot, kept for snapshots, and freed. */
+/* The life of a document: added, changed, killed alone or with its slot, kept for snapshots, and
+ * freed. */
 #include "search/index/doc_table.h"
 
-#include "base/digest.h"
 #include "base/ensure.h"
 #include "search/index/counted.h"
-#include <math.h>
 
-#define NUMBER_SIZE (sizeof(uint16_t) + sizeof(double))
-/* A number is a double, unless it has a remainder. Then it is the integer's magnitude, and its
- * field has these flags. */
-#define NUMBER_IS_INTEGER  0x8000u
-#define NUMBER_IS_NEGATIVE 0x4000u
 /* The death of a live document is after every snapshot. */
 #define DEATH_NONE UINT64_MAX
-
-static_assert(DOC_SCORE_FIELD < NUMBER_IS_NEGATIVE, "a field and the flags share two bytes");
-static_assert(SLOT_COUNT == 1 << 14, "a document's slot takes 14 bits");
-
-/* ---- One document ---- */
-
-struct doc_trailer {
-    uint64_t record_count;
-    const uint8_t *numbers, *end;
-};
-
-static inline struct doc_trailer trailer_of(const struct search_doc *doc)
-{
-    const uint8_t *at = doc_behind_key(doc);
-    varint_read(&at); /* the two numbers of its size */
-    varint_read(&at);
-    uint64_t record_count = varint_read(&at);
-    uint64_t number_count = varint_read(&at);
-    return (struct doc_trailer){ record_count, at, at + number_count * NUMBER_SIZE };
-}
-
-static struct numeric integer_at(const uint8_t *at, unsigned head, uint32_t field)
-{
-    if (head % NUMBER_IS_NEGATIVE != field) return numeric_of_double(NAN);
-    uint64_t magnitude;
-    memcpy(&magnitude, at + sizeof(uint16_t), sizeof(magnitude));
-    return numeric_of_integer(head & NUMBER_IS_NEGATIVE ? -(__int128)magnitude : magnitude);
-}
-
-/* Returns NaN if the number at this place is another field's. */
-static inline struct numeric number_at(const uint8_t *at, uint32_t field)
-{
-    uint16_t head;
-    double real;
-    memcpy(&head, at, sizeof(head));
-    if (head & NUMBER_IS_INTEGER) return integer_at(at, head, field);
-    memcpy(&real, at + sizeof(head), sizeof(real));
-    return numeric_of_double(head == field ? real : NAN);
-}
-
-struct doc_numbers doc_numbers_of(const struct search_doc *doc)
-{
-    struct doc_trailer trailer = trailer_of(doc);
-    return (struct doc_numbers){ trailer.numbers, trailer.end };
-}
-
-struct numeric doc_numbers_next(struct doc_numbers *numbers, uint32_t field)
-{
-    while (numbers->at < numbers->end) {
-        struct numeric number = number_at(numbers->at, field);
-        numbers->at += NUMBER_SIZE;
-        if (!isnan(number.real)) return number;
-    }
-    return numeric_of_double(NAN);
-}
-
-struct numeric doc_first_number(const struct search_doc *doc, uint32_t field)
-{
-    struct doc_numbers numbers = doc_numbers_of(doc);
-    return doc_numbers_next(&numbers, field);
-}
-
-bool doc_has_number_between(const struct search_doc *doc, uint32_t field, const struct numeric *min,
-                            const struct numeric *max, int64_t *work)
-{
-    struct doc_trailer trailer = trailer_of(doc);
-    *work -= (trailer.end - trailer.numbers) / 64;
-    for (const uint8_t *at = trailer.numbers; at < trailer.end; at += NUMBER_SIZE) {
-        struct numeric number = number_at(at, field);
-        if (!((number.real >= min->real) & (number.real <= max->real))) continue;
-        if (numeric_compare(number, *min) >= 0 && numeric_compare(number, *max) <= 0) return true;
-    }
-    return false;
-}
-
-bool doc_has_point_within(const struct search_doc *doc, uint32_t field,
-                          const struct search_circle *circle, int64_t *work)
-{
-    struct doc_trailer trailer = trailer_of(doc);
-    *work -= (trailer.end - trailer.numbers) / 64;
-    for (const uint8_t *at = trailer.numbers; at < trailer.end; at += NUMBER_SIZE) {
-        double number = number_at(at, field).real;
-        if (!isnan(number) && search_circle_contains(circle, number, work)) return true;
-    }
-    return false;
-}
-
-static char *write_number(char *at, uint16_t field, struct numeric number)
-{
-    uint16_t head = field;
-    memcpy(at + sizeof(head), &number.real, sizeof(number.real));
-    if (number.remainder != 0) {
-        __int128 integer;
-        if (!numeric_to_integer(number, &integer)) ensure_unreachable();
-        uint64_t magnitude = (uint64_t)(integer < 0 ? -integer : integer);
-        head |= NUMBER_IS_INTEGER | (integer < 0 ? NUMBER_IS_NEGATIVE : 0);
-        memcpy(at + sizeof(head), &magnitude, sizeof(magnitude));
-    }
-    memcpy(at, &head, sizeof(head));
-    return at + NUMBER_SIZE;
-}
-
-static struct search_doc *doc_create(const struct doc_facts *facts,
-                                     const struct search_document *values,
-                                     const struct search_field *fields, size_t *bytes)
-{
-    size_t number_count = values->has_score;
-    for (size_t i = 0; i < values->value_count; i++)
-        number_count += search_type_has_numbers(fields[values->values[i].field].type);
-    uint8_t counts[4 * VARINT_SIZE_MAX];
-    uint8_t *end =
-        varint_write(varint_write(counts, facts->size.length), facts->size.frequency_max);
-    end = varint_write(varint_write(end, facts->record_count), number_count);
-    size_t counts_size = (size_t)(end - counts);
-
-    uint8_t head[VARINT_SIZE_MAX];
-    size_t head_size = (size_t)(varint_write(head, facts->key.size) - head);
-    size_t size = head_size + facts->key.size + counts_size + number_count * NUMBER_SIZE;
-    struct search_doc *doc = counted_alloc(bytes, sizeof(*doc) + size);
-    *doc = (struct search_doc){ .slot = facts->slot,
-                                .digest = facts->digest,
-                                .expiry_ms = facts->expiry_ms };
-    char *at = (char *)memcpy(doc->data, head, head_size) + head_size;
-    if (facts->key.size > 0) memcpy(at, facts->key.data, facts->key.size);
-    at += facts->key.size;
-    memcpy(at, counts, counts_size);
-    at += counts_size;
-    if (values->has_score)
-        at = write_number(at, DOC_SCORE_FIELD, numeric_of_double((double)values->score));
-    for (size_t i = 0; i < values->value_count; i++) {
-        uint16_t field = (uint16_t)values->values[i].field;
-        if (search_type_has_numbers(fields[field].type))
-            at = write_number(at, field, values->values[i].number);
-    }
-    return doc;
-}
-
-static void doc_destroy(void *doc, size_t *bytes)
-{
-    size_t size = (size_t)(trailer_of(doc).end - (const uint8_t *)doc);
-    counted_free(bytes, doc, size);
-}
 
 /* ---- The table ---- */
 
@@ -166,20 +18,29 @@ static struct bytes key_of_entry(const void *entry)
 void doc_table_init(struct doc_table *table, const struct hash_key *hash_key)
 {
     *table = (struct doc_table){ .rules = { .key_of = key_of_entry, .hash_key = *hash_key } };
+    table->expiry_min_ms = TIME_NEVER;
     list_init(&table->snapshots);
+    doc_pages_init(&table->columns.pages);
+}
+
+static void destroy_version(void *version, size_t *bytes)
+{
+    doc_destroy(version, bytes);
 }
 
 void doc_table_fini(struct doc_table *table)
 {
     ensure(list_is_empty(&table->snapshots));
     table_destroy(table->by_key, NULL, NULL);
-    pair_tree_clear(&table->tombstones, NULL, &table->tombstone_tree_bytes);
-    pair_tree_clear(&table->tombstones_by_key, NULL, &table->tombstone_tree_bytes);
+    pair_tree_clear(&table->tombstones, NULL, &table->former_bytes);
+    pair_tree_clear(&table->tombstones_by_key, NULL, &table->former_bytes);
     pair_tree_clear(&table->drops, NULL, &table->bytes);
-    id_trie_clear(&table->ids, doc_destroy, &table->bytes);
+    pair_tree_clear(&table->versions, NULL, &table->former_bytes);
+    pair_tree_clear(&table->versions_by_id, destroy_version, &table->former_bytes);
+    doc_columns_fini(&table->columns, &table->bytes);
     slot_docs_fini(&table->slots, &table->bytes);
     ensure(table->bytes == 0);
-    ensure(table->tombstone_tree_bytes == 0);
+    ensure(table->former_bytes == 0);
 }
 
 struct search_doc *doc_table_find(const struct doc_table *table, uint64_t hash, struct bytes key)
@@ -211,8 +72,9 @@ bool doc_table_is_live(const struct doc_table *table, const struct search_doc *d
 
 static void free_doc(struct doc_table *table, struct search_doc *doc)
 {
-    table->dead_record_count += trailer_of(doc).record_count;
-    id_trie_remove(&table->ids, doc->id, &table->bytes);
+    table->dead_record_count += doc_record_count(doc);
+    doc_pages_remove(&table->columns.pages, doc->id, &table->bytes);
+    doc_columns_release(&table->columns, doc_numbers_of(doc), &table->bytes);
     doc_destroy(doc, &table->bytes);
 }
 
@@ -222,53 +84,125 @@ static int compare_ids(const void *a, const void *b)
     return (left->id > right->id) - (left->id < right->id);
 }
 
-/* The document has left `by_key`. */
+static int compare_deaths(const void *a, const void *b)
+{
+    const struct search_doc *left = a, *right = b;
+    return (left->death > right->death) - (left->death < right->death);
+}
+
+const struct search_doc *doc_table_next_version(const struct doc_table *table, uint64_t id,
+                                                uint64_t after)
+{
+    if (table->versions.root == NULL) return NULL;
+    struct search_doc sought = { .death = after };
+    struct pair_run run = pair_tree_after(&table->versions_by_id, compare_deaths,
+                                          (struct tree_pair){ .key = id, .pointer = &sought });
+    return run.count == 0 ? NULL : run.pairs[0].pointer;
+}
+
+/* Returns the first version of this id that has died after `after`, or NULL. */
+static const struct search_doc *find_version(const struct doc_table *table, uint64_t id,
+                                             uint64_t after)
+{
+    const struct search_doc *version = doc_table_next_version(table, id, after);
+    return version != NULL && version->id == id ? version : NULL;
+}
+
+/* The newest snapshot, if it is open and knows the id; otherwise NULL. */
+static const struct doc_snapshot *find_newest_with(const struct doc_table *table, uint64_t id)
+{
+    if (list_is_empty(&table->snapshots)) return NULL;
+    const struct doc_snapshot *newest =
+        CONTAINER_OF(table->snapshots.head.previous, struct doc_snapshot, link);
+    return id <= newest->last_id ? newest : NULL;
+}
+
+/* The document has left `by_key`. It outlives its versions. */
 static void retire(struct doc_table *table, uint64_t hash, struct search_doc *doc)
 {
     table->length_sum -= doc_size_of(doc).length;
     uint64_t death = death_of(table, doc);
     if (death == DEATH_NONE) {
         death = table->last_snapshot;
-        struct slot_docs one = { doc->slot, 1, trailer_of(doc).record_count };
+        struct slot_docs one = { doc->slot, 1, doc_record_count(doc) };
         uint32_t taken = slot_docs_take(&table->slots, one, &table->bytes);
         ensure(taken == 1);
     } else if (--table->dropped_count == 0) {
         pair_tree_clear(&table->drops, NULL, &table->bytes);
     }
-    if (!doc_table_has_snapshot_before(table, death) ||
-        doc->id >
-            CONTAINER_OF(table->snapshots.head.previous, struct doc_snapshot, link)->last_id) {
+    bool is_seen =
+        doc_table_has_snapshot_before(table, death) && find_newest_with(table, doc->id) != NULL;
+    if (!is_seen && find_version(table, doc->id, 0) == NULL) {
         free_doc(table, doc);
         return;
     }
     doc->is_tombstone = true;
     doc->death = death;
     table->tombstone_count++;
+    doc_pages_doubt(&table->columns.pages, doc->id);
     pair_tree_insert(&table->tombstones, compare_ids,
-                     (struct tree_pair){ .key = death, .pointer = doc },
-                     &table->tombstone_tree_bytes);
+                     (struct tree_pair){ .key = death, .pointer = doc }, &table->former_bytes);
     pair_tree_insert(&table->tombstones_by_key, compare_ids,
-                     (struct tree_pair){ .key = hash, .pointer = doc },
-                     &table->tombstone_tree_bytes);
+                     (struct tree_pair){ .key = hash, .pointer = doc }, &table->former_bytes);
 }
 
-void doc_table_add(struct doc_table *table, const struct doc_facts *facts, struct search_doc *old,
-                   const struct search_document *values, const struct search_field *fields)
+/* Makes the record that of its key, its row and its slot. */
+static struct search_doc *add_record(struct doc_table *table, const struct doc_facts *facts,
+                                     uint64_t id, const struct search_doc *old)
 {
-    ensure(facts->slot < SLOT_COUNT);
-    ensure((table->last_id + 1) >> DOC_ID_BITS == 0);
-    struct search_doc *doc = doc_create(facts, values, fields, &table->bytes);
-    doc->id = ++table->last_id;
-    id_trie_append(&table->ids, doc->id, doc, &table->bytes);
+    struct search_doc *doc = doc_create(id, facts, &table->bytes);
+    table->change_count++;
     slot_docs_add(&table->slots, (struct slot_docs){ facts->slot, 1, facts->record_count },
                   &table->bytes);
-    table->length_sum += facts->size.length;
-    if (old == NULL) {
+    table->expiry_min_ms = MIN(table->expiry_min_ms, facts->expiry_ms);
+    if (old == NULL)
         table_insert(&table->by_key, &table->rules, facts->hash, doc);
-        return;
+    else
+        table_cell_set_entry(table_find(table->by_key, &table->rules, facts->hash, facts->key),
+                             doc);
+    return doc;
+}
+
+void doc_table_add(struct doc_table *table, const struct doc_facts *facts, struct search_doc *old)
+{
+    struct search_doc *doc = add_record(table, facts, ++table->last_id, old);
+    struct doc_row row =
+        doc_pages_append(&table->columns.pages, doc->id, facts->key, &table->bytes);
+    doc_columns_write(&table->columns, row, doc, false, &table->bytes);
+    table->length_sum += facts->size.length;
+    if (old != NULL) retire(table, facts->hash, old);
+}
+
+static void write_row(struct doc_table *table, struct search_doc *doc)
+{
+    doc_columns_write(&table->columns, doc_pages_find(&table->columns.pages, doc->id), doc,
+                      find_version(table, doc->id, 0) != NULL, &table->bytes);
+}
+
+bool doc_table_change(struct doc_table *table, const struct doc_facts *facts,
+                      struct search_doc *old)
+{
+    ensure(doc_table_is_live(table, old));
+    struct search_doc *doc = add_record(table, facts, old->id, old);
+    slot_docs_take(&table->slots, (struct slot_docs){ old->slot, 1, doc_record_count(old) },
+                   &table->bytes);
+    table->bytes -= doc_memory(old);
+    table->former_bytes += doc_memory(old);
+    /* If the newest snapshot sees an older version, so do all. */
+    const struct doc_snapshot *newest = find_newest_with(table, old->id);
+    bool is_seen = newest != NULL && find_version(table, old->id, newest->number - 1) == NULL;
+    if (is_seen) {
+        old->is_tombstone = true;
+        old->death = table->last_snapshot;
+        pair_tree_insert(&table->versions, compare_ids,
+                         (struct tree_pair){ .key = old->death, .pointer = old },
+                         &table->former_bytes);
+        pair_tree_insert(&table->versions_by_id, compare_deaths,
+                         (struct tree_pair){ .key = old->id, .pointer = old },
+                         &table->former_bytes);
     }
-    table_cell_set_entry(table_find(table->by_key, &table->rules, facts->hash, facts->key), doc);
-    retire(table, facts->hash, old);
+    write_row(table, doc);
+    return !is_seen;
 }
 
 void doc_table_kill(struct doc_table *table, uint64_t hash, struct search_doc *doc)
@@ -276,12 +210,14 @@ void doc_table_kill(struct doc_table *table, uint64_t hash, struct search_doc *d
     struct table_cell *cell = table_find(table->by_key, &table->rules, hash, doc_key(doc));
     ensure(cell != NULL && table_cell_entry(cell) == doc);
     table_remove(&table->by_key, &table->rules, hash, cell);
+    table->change_count++;
     retire(table, hash, doc);
 }
 
 static void note_drop(struct doc_table *table, struct slot_docs docs)
 {
     table->dropped_count += docs.count;
+    table->change_count += docs.count;
     struct tree_pair drop = { .key = drop_key(docs.slot, table->last_id),
                               .number = table->last_snapshot };
     pair_tree_insert(&table->drops, NULL, drop, &table->bytes);
@@ -310,6 +246,9 @@ void doc_table_begin_snapshot(struct doc_table *table, struct doc_snapshot *snap
 {
     snapshot->number = ++table->last_snapshot;
     snapshot->last_id = table->last_id;
+    snapshot->change_count = table->change_count;
+    snapshot->sees_all =
+        table->dead_record_count + table->tombstone_count + table->dropped_count == 0;
     list_append(&table->snapshots, &snapshot->link);
 }
 
@@ -328,6 +267,66 @@ bool doc_table_sees(const struct doc_table *table, const struct doc_snapshot *sn
                     const struct search_doc *doc)
 {
     return doc->id <= snapshot->last_id && snapshot->number <= death_of(table, doc);
+}
+
+const struct search_doc *doc_table_doc(const struct doc_table *table,
+                                       const struct doc_snapshot *snapshot, uint64_t id)
+{
+    const struct search_doc *version = find_version(table, id, snapshot->number - 1);
+    return version != NULL ? version : doc_pages_doc(&table->columns.pages, id);
+}
+
+void doc_table_fetch(const struct doc_table *table, const struct doc_snapshot *snapshot,
+                     struct id_batch batch, const struct search_doc **docs)
+{
+    uint64_t items[BATCH_MAX];
+    doc_pages_gather(&table->columns.pages, COLUMN_DOC, batch, items);
+    for (uint32_t i = 0; i < batch.count; i++) {
+        docs[i] = table->versions.root == NULL ? (const void *)(uintptr_t)items[i]
+                                               : doc_table_doc(table, snapshot, batch_id(batch, i));
+        ensure(docs[i] != NULL);
+        __builtin_prefetch(docs[i]->data);
+        __builtin_prefetch(docs[i]->data + 24);
+    }
+}
+
+struct doc_filter doc_table_filter(const struct doc_table *table, time_ms wall_ms,
+                                   const uint8_t *slots)
+{
+    bool excludes = slots != NULL && !slot_docs_are_all_in(&table->slots, slots);
+    return (struct doc_filter){ wall_ms, excludes ? slots : NULL };
+}
+
+uint32_t doc_table_keep_seen(const struct doc_table *table, const struct doc_snapshot *snapshot,
+                             struct doc_filter filter, struct id_batch batch, uint8_t *places,
+                             int64_t *work)
+{
+    if (snapshot->sees_all && filter.slots == NULL && table->expiry_min_ms >= filter.wall_ms) {
+        batch_all_places(places);
+        return batch.count;
+    }
+    bool doubts[BATCH_MAX];
+    uint32_t count = doc_pages_keep(&table->columns.pages, batch, filter.wall_ms, places, doubts);
+    *work -= 1 + batch.count / 8;
+    bool doubts_all = filter.slots != NULL || table->dropped_count > 0;
+    if (!doubts_all && memchr(doubts, true, count) == NULL) return count;
+
+    /* The records are fetched together, so that their cache misses overlap. */
+    const struct search_doc *docs[BATCH_MAX];
+    for (uint32_t i = 0; i < count; i++) {
+        docs[i] = NULL;
+        if (!doubts_all && !doubts[i]) continue;
+        docs[i] = doc_table_doc(table, snapshot, batch_id(batch, places[i]));
+        __builtin_prefetch(docs[i]);
+        *work -= 1;
+    }
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        places[kept] = places[i];
+        kept += docs[i] == NULL ||
+                (doc_table_sees(table, snapshot, docs[i]) && doc_filter_admits(filter, docs[i]));
+    }
+    return kept;
 }
 
 const struct search_doc *doc_table_find_seen(const struct doc_table *table,
@@ -351,6 +350,37 @@ const struct search_doc *doc_table_find_seen(const struct doc_table *table,
     }
 }
 
+/* ---- What no snapshot needs any more ---- */
+
+uint64_t doc_table_first_version_death(const struct doc_table *table)
+{
+    return table->versions.root == NULL ? DEATH_NONE
+                                        : pair_tree_first(&table->versions).pairs[0].key;
+}
+
+bool doc_table_can_free_version(const struct doc_table *table)
+{
+    uint64_t death = doc_table_first_version_death(table);
+    return death != DEATH_NONE && !doc_table_has_snapshot_before(table, death);
+}
+
+struct search_doc *doc_table_take_version(struct doc_table *table)
+{
+    struct tree_pair pair = pair_tree_first(&table->versions).pairs[0];
+    struct search_doc *version = pair.pointer;
+    pair_tree_remove(&table->versions, compare_ids, pair, &table->former_bytes);
+    pair.key = version->id;
+    pair_tree_remove(&table->versions_by_id, compare_deaths, pair, &table->former_bytes);
+    write_row(table, doc_pages_doc(&table->columns.pages, version->id));
+    return version;
+}
+
+void doc_table_free_version(struct doc_table *table, struct search_doc *version)
+{
+    doc_columns_release(&table->columns, doc_numbers_of(version), &table->bytes);
+    doc_destroy(version, &table->former_bytes);
+}
+
 bool doc_table_can_free_tombstone(const struct doc_table *table)
 {
     struct pair_run run = pair_tree_first(&table->tombstones);
@@ -360,9 +390,10 @@ bool doc_table_can_free_tombstone(const struct doc_table *table)
 void doc_table_free_tombstone(struct doc_table *table)
 {
     struct tree_pair pair = pair_tree_first(&table->tombstones).pairs[0];
-    pair_tree_remove(&table->tombstones, compare_ids, pair, &table->tombstone_tree_bytes);
+    pair_tree_remove(&table->tombstones, compare_ids, pair, &table->former_bytes);
     pair.key = doc_table_hash(table, doc_key(pair.pointer));
-    pair_tree_remove(&table->tombstones_by_key, compare_ids, pair, &table->tombstone_tree_bytes);
+    pair_tree_remove(&table->tombstones_by_key, compare_ids, pair, &table->former_bytes);
     table->tombstone_count--;
+    ensure(find_version(table, ((struct search_doc *)pair.pointer)->id, 0) == NULL);
     free_doc(table, pair.pointer);
 }

@@ -2,98 +2,56 @@
  *
  * A document that dies while a snapshot may see it is kept as a tombstone, with the number of the
  * newest snapshot at its death. It is freed once all snapshots up to that one have ended. Only then
- * does its id leave `ids`, which allows its records to be swept. */
+ * does its id leave the pages, which allows its records to be swept.
+ *
+ * A document that changes in place gets a new record under its id. The former one is kept in the
+ * same way, as a *version*. */
 #ifndef EIR_SEARCH_INDEX_DOC_TABLE_H
 #define EIR_SEARCH_INDEX_DOC_TABLE_H
 
 #include "base/list.h"
-#include "base/table.h"
-#include "search/document.h"
-#include "search/index/id_trie.h"
+#include "search/index/doc_columns.h"
 #include "search/index/pair_tree.h"
 #include "search/index/slot_counts.h"
-#include "search/index/varint.h"
-#include "search/points.h"
 #include "search/query/request.h"
-
-/* At one new id in every 3 microseconds, these last for 53 years. */
-#define DOC_ID_BITS 49
-
-/* The data begin with the key, after a varint of its size. Four more varints follow: its struct
- * doc_size, and the counts of its records and of its numbers. Last come the numbers, each after two
- * bytes that name its field and its form. */
-struct search_doc {
-    uint64_t id : DOC_ID_BITS, slot : 14, is_tombstone : 1;
-    union {
-        uint64_t digest; /* of the indexed values */
-        uint64_t death;  /* of a tombstone */
-    };
-    time_ms expiry_ms; /* or TIME_NEVER */
-    uint8_t data[];
-};
-
-static inline struct bytes doc_key(const struct search_doc *doc)
-{
-    const uint8_t *at = doc->data;
-    size_t size = varint_read(&at);
-    return bytes_of(at, size);
-}
-
-static inline const uint8_t *doc_behind_key(const struct search_doc *doc)
-{
-    struct bytes key = doc_key(doc);
-    return (const uint8_t *)key.data + key.size;
-}
-
-/* A word counts as often as the weight of its field says. */
-struct doc_size {
-    uint64_t length;        /* its words */
-    uint64_t frequency_max; /* the occurrences of its most frequent word */
-};
-
-static inline struct doc_size doc_size_of(const struct search_doc *doc)
-{
-    const uint8_t *at = doc_behind_key(doc);
-    uint64_t length = varint_read(&at);
-    return (struct doc_size){ length, varint_read(&at) };
-}
-
-/* The value of SCORE_FIELD is kept as a number of this field. */
-#define DOC_SCORE_FIELD SEARCH_FIELDS_MAX
-
-/* A walk over a document's numbers, in their order and with their duplicates. */
-struct doc_numbers {
-    const uint8_t *at, *end;
-};
-struct doc_numbers doc_numbers_of(const struct search_doc *doc);
-/* Returns the field's next number, or NaN if it has no more. */
-struct numeric doc_numbers_next(struct doc_numbers *numbers, uint32_t field);
-/* The field's first number, or NaN if it has none. */
-struct numeric doc_first_number(const struct search_doc *doc, uint32_t field);
-bool doc_has_number_between(const struct search_doc *doc, uint32_t field, const struct numeric *min,
-                            const struct numeric *max, int64_t *work);
-bool doc_has_point_within(const struct search_doc *doc, uint32_t field,
-                          const struct search_circle *circle, int64_t *work);
 
 struct doc_snapshot {
     struct list_link link;
     uint64_t number;  /* they rise from 1 */
     uint64_t last_id; /* later documents are not seen */
+    uint64_t change_count;
+    bool sees_all; /* no posting or number was of a dead document when it began */
 };
+
+/* Which documents count, of those that a snapshot sees. All zero admits all. */
+struct doc_filter {
+    time_ms wall_ms;      /* those that have expired by then do not */
+    const uint8_t *slots; /* borrowed; a bit for each slot that does. NULL: all do */
+};
+
+static inline bool doc_filter_admits(struct doc_filter filter, const struct search_doc *doc)
+{
+    return doc_expiry_ms(doc) >= filter.wall_ms &&
+           (filter.slots == NULL || filter.slots[doc->slot / 8] >> doc->slot % 8 & 1);
+}
 
 /* Other files only read these fields, except where it says so. */
 struct doc_table {
     struct table *by_key; /* owned; the live documents, and those of dropped slots */
     struct table_rules rules;
-    struct id_trie ids; /* owns those, and the tombstones */
+    struct doc_columns columns; /* owns those, and the tombstones */
     uint64_t last_id;
-    uint64_t length_sum; /* of the documents in `by_key` */
+    uint64_t change_count; /* the documents that have come, changed or died */
+    uint64_t length_sum;   /* of the documents in `by_key` */
+    time_ms expiry_min_ms; /* the earliest that any document has ever had */
 
     struct list snapshots; /* the oldest first */
     uint64_t last_snapshot;
     /* Both have all tombstones: by their deaths, and by the hashes of their keys. */
     struct pair_tree tombstones, tombstones_by_key;
     uint64_t tombstone_count;
+    /* Both have all versions: by their deaths, and by their ids. The second owns them. */
+    struct pair_tree versions, versions_by_id;
 
     /* The key of a pair is a slot and the last id at its drop, and the number is that death. */
     struct pair_tree drops;
@@ -102,7 +60,9 @@ struct doc_table {
 
     /* The records of freed documents. Whoever removes those subtracts them. */
     uint64_t dead_record_count;
-    size_t bytes, tombstone_tree_bytes; /* neither counts `by_key` */
+    /* Neither counts `by_key`. The second has the versions, and the trees of those and of the
+     * tombstones. Whoever holds or releases a tag value counts in the first. */
+    size_t bytes, former_bytes;
 };
 
 void doc_table_init(struct doc_table *table, const struct hash_key *hash_key);
@@ -117,24 +77,25 @@ static inline uint64_t doc_table_hash(const struct doc_table *table, struct byte
 struct search_doc *doc_table_find(const struct doc_table *table, uint64_t hash, struct bytes key);
 bool doc_table_is_live(const struct doc_table *table, const struct search_doc *doc);
 
+/* The ids that the pages have. */
+static inline uint64_t doc_table_id_count(const struct doc_table *table)
+{
+    return table_count(table->by_key) + table->tombstone_count;
+}
+
 static inline struct doc_totals doc_table_totals(const struct doc_table *table)
 {
     uint64_t count = table_count(table->by_key);
     return (struct doc_totals){ count - table->dropped_count, table->length_sum, count };
 }
 
-struct doc_facts {
-    struct bytes key;
-    uint64_t hash, digest, record_count;
-    struct doc_size size;
-    uint32_t slot;
-    time_ms expiry_ms;
-};
-
-/* Adds a document with the next id and with the numbers among its values. It takes the place of
- * `old`, which doc_table_find has returned for its key. */
-void doc_table_add(struct doc_table *table, const struct doc_facts *facts, struct search_doc *old,
-                   const struct search_document *values, const struct search_field *fields);
+/* Adds a document with the next id. It takes the place of `old`, which doc_table_find has returned
+ * for its key. This and the next function adopt the numbers' references to tag values. */
+void doc_table_add(struct doc_table *table, const struct doc_facts *facts, struct search_doc *old);
+/* Gives a live document a new record. True: no snapshot sees the old one, which the caller frees as
+ * a version. */
+bool doc_table_change(struct doc_table *table, const struct doc_facts *facts,
+                      struct search_doc *old);
 /* Takes a document that is no tombstone. */
 void doc_table_kill(struct doc_table *table, uint64_t hash, struct search_doc *doc);
 /* Both return whether a document has died. `slots` has a bit for each. */
@@ -150,10 +111,37 @@ bool doc_table_has_snapshot_before(const struct doc_table *table, uint64_t death
 /* Whether the document was alive when the snapshot began. Its expiry is not looked at. */
 bool doc_table_sees(const struct doc_table *table, const struct doc_snapshot *snapshot,
                     const struct search_doc *doc);
-/* Finds the document that the key had when the snapshot began, or NULL. */
+/* The record that the id had when the snapshot began, if it was alive then. Otherwise it is any
+ * record of that id, or NULL. */
+const struct search_doc *doc_table_doc(const struct doc_table *table,
+                                       const struct doc_snapshot *snapshot, uint64_t id);
+/* The same for each id of the batch, which the snapshot must see. It also prefetches them. */
+void doc_table_fetch(const struct doc_table *table, const struct doc_snapshot *snapshot,
+                     struct id_batch batch, const struct search_doc **docs);
+/* Finds a record with the id that the key had when the snapshot began, or NULL. */
 const struct search_doc *doc_table_find_seen(const struct doc_table *table,
                                              const struct doc_snapshot *snapshot, struct bytes key,
                                              int64_t *work);
+/* Makes a filter for a snapshot that begins now. It has no slots if they would exclude nothing. */
+struct doc_filter doc_table_filter(const struct doc_table *table, time_ms wall_ms,
+                                   const uint8_t *slots);
+/* Writes the places of the ids that the snapshot sees and the filter admits, and returns their
+ * number. No id may be beyond the snapshot's last one. */
+uint32_t doc_table_keep_seen(const struct doc_table *table, const struct doc_snapshot *snapshot,
+                             struct doc_filter filter, struct id_batch batch, uint8_t *places,
+                             int64_t *work);
+
+/* ---- What no snapshot needs any more. Versions must go before tombstones ---- */
+
+/* Returns the first version of an id from `id` on that has died after `after`, or NULL. */
+const struct search_doc *doc_table_next_version(const struct doc_table *table, uint64_t id,
+                                                uint64_t after);
+/* The death of the oldest version, or UINT64_MAX. */
+uint64_t doc_table_first_version_death(const struct doc_table *table);
+bool doc_table_can_free_version(const struct doc_table *table);
+/* Takes the oldest version out. The caller frees it. */
+struct search_doc *doc_table_take_version(struct doc_table *table);
+void doc_table_free_version(struct doc_table *table, struct search_doc *version);
 
 bool doc_table_can_free_tombstone(const struct doc_table *table);
 void doc_table_free_tombstone(struct doc_table *table);

@@ -69,6 +69,14 @@ bool id_list_prepare(struct id_list *list, int64_t *work)
     return list->at >= end;
 }
 
+void id_list_add_batch(struct id_list *list, struct id_batch batch)
+{
+    /* The compiler can keep a copy in registers, whatever is written to the list's room. */
+    struct id_list copy = *list;
+    for (uint32_t i = 0; i < batch.count; i++) id_list_add(&copy, batch_id(batch, i));
+    list->count = copy.count;
+}
+
 /* Counts the digits of some ids, or moves them to their places. */
 static void pass_over(struct id_list *list, size_t end)
 {
@@ -144,4 +152,58 @@ uint64_t id_list_seek(struct id_list *list, uint64_t id)
         if (at + step <= list->count && list->ids[at + step - 1] < id) at += step;
     list->at = at;
     return at == list->count ? ID_END : list->ids[at];
+}
+
+uint32_t id_list_keep(struct id_list *list, struct id_batch batch, uint8_t *places)
+{
+    const struct id_bitmap bitmap = list->bitmap;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < batch.count; i++) {
+        uint64_t id = batch_id(batch, i), offset = id - bitmap.first;
+        places[count] = (uint8_t)i;
+        if (bitmap.words == NULL)
+            count += id_list_seek(list, id) == id;
+        else if (offset < bitmap.count)
+            count += bitmap.words[offset / 64] >> offset % 64 & 1;
+    }
+    return count;
+}
+
+static uint64_t read_bitmap(const struct id_bitmap *bitmap, const struct index_loops *loops,
+                            uint64_t from, struct id_batch *batch, int64_t *work)
+{
+    uint64_t offset = from < bitmap->first ? 0 : from - bitmap->first;
+    if (offset >= bitmap->count) return ID_END;
+    uint64_t first = offset / 64, left = (bitmap->count + 63) / 64 - first;
+    struct bit_run run = { bitmap->words + first, (uint32_t)MIN(left, (uint64_t)WORDS_IN_A_STEP),
+                           offset % 64 };
+    batch->base = bitmap->first + 64 * first;
+    batch->count = loops->list_bits(&run, batch->offsets, BATCH_MAX);
+    *work -= 2 + run.count / 16 + batch->count / 8;
+    return batch->base + 64 * (uint64_t)run.count;
+}
+
+uint64_t id_list_read(const struct id_list *list, const struct index_loops *loops, uint64_t from,
+                      struct id_batch *batch, int64_t *work)
+{
+    batch->count = 0;
+    if (list->bitmap.words != NULL) return read_bitmap(&list->bitmap, loops, from, batch, work);
+    size_t at = 0;
+    for (size_t end = list->count; at < end;) {
+        size_t middle = at + (end - at) / 2;
+        if (list->ids[middle] < from)
+            at = middle + 1;
+        else
+            end = middle;
+    }
+    if (at == list->count) return ID_END;
+    batch->base = list->ids[at];
+    size_t end = MIN(list->count, at + BATCH_MAX);
+    for (uint64_t before = 0; at < end && list->ids[at] - batch->base < BATCH_SPAN; at++) {
+        batch->offsets[batch->count] = (uint32_t)(list->ids[at] - batch->base);
+        batch->count += list->ids[at] != before;
+        before = list->ids[at];
+    }
+    *work -= 5 + batch->count / 8;
+    return at == list->count ? ID_END : batch_last(*batch) + 1;
 }

@@ -7,7 +7,13 @@
 #define EIR_SEARCH_INDEX_ID_LIST_H
 
 #include "base/ensure.h"
-#include "search/index/id_trie.h"
+#include "search/index/id_batch.h"
+
+/* A bit for each of `count` ids, from `first` on. */
+struct id_bitmap {
+    uint64_t *words;
+    uint64_t first, count;
+};
 
 /* At most `count` ids will come, all from `first` to `last`. */
 struct id_bounds {
@@ -21,6 +27,7 @@ struct id_list {
     size_t *starts;          /* of each digit's ids in `spare` */
     size_t count;
     unsigned shift, digit_bits; /* of this pass; no bits: the sort has not begun */
+    bool is_filled;             /* for the caller */
     bool has_counted;           /* the digits of this pass */
     size_t at;                  /* in this pass or in clearing, or afterwards of the reader */
 };
@@ -45,10 +52,18 @@ static inline void id_list_add(struct id_list *list, uint64_t id)
     list->ids[list->count++] = id;
 }
 
+void id_list_add_batch(struct id_list *list, struct id_batch batch);
+
 /* True when the list is in order. It must not be called again then. */
 bool id_list_sort(struct id_list *list, int64_t *work);
 /* Returns `id` if the list has it. Otherwise it returns a higher id, before which the list has
  * none, or ID_END. The ids that are sought must not fall. */
 uint64_t id_list_seek(struct id_list *list, uint64_t id);
+/* Writes the places of the ids that the list has, and returns their number. It seeks them. */
+uint32_t id_list_keep(struct id_list *list, struct id_batch batch, uint8_t *places);
+/* Fills the batch with the ids from `from` on, of which it may find none yet. Returns where to go
+ * on, or ID_END. It does not disturb a seek. */
+uint64_t id_list_read(const struct id_list *list, const struct index_loops *loops, uint64_t from,
+                      struct id_batch *batch, int64_t *work);
 
 #endif

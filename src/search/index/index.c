@@ -8,31 +8,47 @@
 /* A higher WEIGHT counts as this, so that the lengths of all documents have an exact sum. */
 #define TEXT_WEIGHT_MAX 1000000
 
+static void add_field(struct search_index *index, uint32_t at)
+{
+    const struct search_field *field = &index->definition->fields[at];
+    const struct hash_key *hash_key = &index->docs.rules.hash_key;
+    index->fields[at] = (struct field_index){ 0 };
+    dictionary_init(&index->fields[at].tags, hash_key, false);
+    if (field->flags & FIELD_INDEXMISSING) index->has_missing_terms = true;
+    if (field->type == FIELD_VECTOR) {
+        index->fields[at].vectors = vector_store_create(&field->vector);
+        index->has_vectors = true;
+    } else if (field->type != FIELD_TEXT) {
+        doc_columns_add(&index->docs.columns, at, field->type == FIELD_TAG ? hash_key : NULL);
+    } else {
+        unsigned text = field->text_index;
+        uint64_t bit = (uint64_t)1 << text % 64;
+        index->text_weights[text] = (uint32_t)MIN(MAX(field->weight, 1), TEXT_WEIGHT_MAX);
+        if (!(field->flags & FIELD_NOINDEX)) index->text_fields.bits[text / 64] |= bit;
+        if (!(field->flags & FIELD_NOSTEM)) index->stemmed_fields.bits[text / 64] |= bit;
+    }
+}
+
+void search_index_extend(struct search_index *index, const struct search_definition *definition)
+{
+    ensure(definition->field_count >= index->field_count);
+    if (index->writer != NULL) index_cancel_writing(index);
+    index->definition = definition;
+    index->fields = memory_realloc(index->fields, definition->field_count * sizeof(*index->fields));
+    while (index->field_count < definition->field_count)
+        add_field(index, (uint32_t)index->field_count++);
+}
+
 struct search_index *search_index_create(const struct search_definition *definition,
                                          const struct hash_key *hash_key)
 {
     struct search_index *index = memory_alloc_zero(sizeof(*index));
-    index->definition = definition;
-    index->expiry_min_ms = TIME_NEVER;
-    index->field_count = definition->field_count;
-    index->fields = memory_alloc_zero(index->field_count * sizeof(*index->fields));
+    index->loops = index_loops_at(0);
     doc_table_init(&index->docs, hash_key);
     dictionary_init(&index->words, hash_key, true);
-    for (size_t i = 0; i < index->field_count; i++) {
-        const struct search_field *field = &definition->fields[i];
-        dictionary_init(&index->fields[i].tags, hash_key, false);
-        if (field->flags & FIELD_INDEXMISSING) index->has_missing_terms = true;
-        if (field->type == FIELD_VECTOR) {
-            index->fields[i].vectors = vector_store_create(&field->vector);
-            index->has_vectors = true;
-        }
-        if (field->type != FIELD_TEXT) continue;
-        unsigned text = field->text_index;
-        index->text_weights[text] = (uint32_t)MIN(MAX(field->weight, 1), TEXT_WEIGHT_MAX);
-        while (text >> index->field_bits != 0) index->field_bits++;
-        if (!(field->flags & FIELD_NOSTEM))
-            index->stemmed_fields.bits[text / 64] |= (uint64_t)1 << text % 64;
-    }
+    if (definition->score_field.size > 0)
+        doc_columns_add(&index->docs.columns, DOC_SCORE_FIELD, NULL);
+    search_index_extend(index, definition);
     return index;
 }
 
@@ -40,6 +56,7 @@ void search_index_destroy(struct search_index *index)
 {
     if (index->writer != NULL) index_cancel_writing(index);
     doc_table_fini(&index->docs);
+    counted_terms_fit(&index->counted_terms, 0, &index->record_bytes);
     dictionary_fini(&index->words, &index->record_bytes);
     pair_tree_clear(&index->stems, NULL, &index->record_bytes);
     pair_tree_clear(&index->retired_terms, term_destroy, &index->record_bytes);
@@ -51,6 +68,7 @@ void search_index_destroy(struct search_index *index)
     }
     ensure(index->record_bytes == 0);
     buffer_fini(&index->scratch);
+    buffer_fini(&index->next_numbers);
     memory_free(index->fields);
     memory_free(index);
 }
@@ -109,9 +127,9 @@ uint64_t search_index_scan_keys(const struct search_index *index, uint64_t curso
                                 search_visit visit, void *context)
 {
     const struct doc_table *docs = &index->docs;
-    uint64_t id = id_trie_next(&docs->ids, cursor);
-    for (; id != ID_END && count > 0; id = id_trie_next(&docs->ids, id + 1), count--) {
-        const struct search_doc *doc = *id_trie_find(&docs->ids, id);
+    uint64_t id = doc_pages_next(&docs->columns.pages, cursor);
+    for (; id != ID_END && count > 0; id = doc_pages_next(&docs->columns.pages, id + 1), count--) {
+        const struct search_doc *doc = doc_pages_doc(&docs->columns.pages, id);
         if (doc_table_is_live(docs, doc)) visit(context, doc_key(doc));
     }
     return id == ID_END ? 0 : id;
@@ -193,9 +211,8 @@ void search_index_stats_read(const struct search_index *index, struct search_ind
         .max_id = docs->last_id,
         .term_count = index->term_count,
         .record_count = index->record_count - docs->dead_record_count,
-        .bytes =
-            fixed + doc_bytes + docs->tombstone_tree_bytes + index->record_bytes + vector_bytes,
-        .dead_bytes = dead + docs->tombstone_tree_bytes + dead_vector_bytes,
+        .bytes = fixed + doc_bytes + docs->former_bytes + index->record_bytes + vector_bytes,
+        .dead_bytes = dead + docs->former_bytes + dead_vector_bytes,
         .vector_bytes = vector_bytes,
         .graphs = graphs,
     };

@@ -1,7 +1,7 @@
 /* The contents of one index: its documents, and what finds them. It is derived from the keys, and
  * knows nothing of when they change (catalog.h).
  *
- * A document has a rising id. If its indexed values change, it gets a new one, and the old one is
+ * A document has a rising id. If its texts or vectors change, it gets a new one, and the old one is
  * dead. Dead entries are removed in slices. */
 #ifndef EIR_SEARCH_INDEX_INDEX_H
 #define EIR_SEARCH_INDEX_INDEX_H
@@ -14,10 +14,14 @@ struct search_index;
 /* Borrows the definition for as long as the index lives. */
 struct search_index *search_index_create(const struct search_definition *definition,
                                          const struct hash_key *hash_key);
+/* Gives the index a definition that has more fields, and is otherwise the same. Its documents get
+ * their values in those when they are put again. It gives up one that it is writing. */
+void search_index_extend(struct search_index *index, const struct search_definition *definition);
 /* It may run on any thread, and needs the definition no more. No scan may be open. */
 void search_index_destroy(struct search_index *index);
 
-/* Adds the key's document, or replaces it. If only its expiry has changed, it keeps its id.
+/* Adds the key's document, or replaces it. If only its numbers, tags or expiry have changed, it
+ * mostly keeps its id (index_change.h).
  *
  * A large document is only copied. The index is then *writing* it, and takes no other until
  * search_index_write_on has finished that. Until then the key keeps its old document. */
@@ -26,7 +30,8 @@ void search_index_put(struct search_index *index, struct bytes key, uint32_t slo
 void search_index_write_on(struct search_index *index, int64_t *work);
 bool search_index_is_writing(const struct search_index *index);
 bool search_index_is_writing_key(const struct search_index *index, struct bytes key);
-size_t search_index_writing_size(const struct search_index *index); /* of the copy, or 0 */
+struct bytes search_index_writing_key(const struct search_index *index); /* it must be writing */
+size_t search_index_writing_size(const struct search_index *index);      /* of the copy, or 0 */
 
 /* These also give up a document that is being written, and return whether anything has changed.
  * The first kills the key's document in constant time, so the gate can call it. The others kill all

@@ -2,6 +2,7 @@
 #ifndef EIR_SEARCH_INDEX_INDEX_INSIDE_H
 #define EIR_SEARCH_INDEX_INDEX_INSIDE_H
 
+#include "search/index/counted_terms.h"
 #include "search/index/dictionary.h"
 #include "search/index/doc_table.h"
 #include "search/index/index.h"
@@ -11,9 +12,7 @@
 /* What finds documents by one field. The TEXT fields share one dictionary instead. */
 struct field_index {
     struct search_dictionary tags;
-    /* Whether any value has ever differed from its tags: it was empty, trimmed, split or one of
-     * several; or it was not its term's spelling. If not, the terms can stand for the values. */
-    bool has_cut_values, has_other_spellings;
+    uint64_t changed_at;          /* `last_snapshot` when a value has last changed in place */
     bool has_misfits;             /* any document has ever had a value here that does not fit */
     struct pair_tree numbers;     /* of index_number_pair */
     struct vector_store *vectors; /* owned; NULL for another type */
@@ -30,15 +29,16 @@ struct index_sweep {
 
 struct search_index {
     const struct search_definition *definition; /* borrowed */
+    const struct index_loops *loops;
     struct doc_table docs;
 
     struct search_dictionary words;
     /* Pairs of a stem's hash and a word with that stem. A stem has no postings of its own: a query
      * reads those of its words, in the fields that are stemmed. */
     struct pair_tree stems;
-    struct text_fields stemmed_fields;
+    struct counted_terms counted_terms; /* scans write its items */
+    struct text_fields text_fields, stemmed_fields;
     uint32_t text_weights[SEARCH_TEXT_FIELDS_MAX];
-    unsigned field_bits;        /* of a place */
     struct field_index *fields; /* owned */
     size_t field_count;
     bool has_vectors, has_missing_terms, has_misfits;
@@ -46,12 +46,13 @@ struct search_index {
 
     /* A record is an occurrence of a word, a tag or a number. */
     uint64_t record_count, term_count;
-    size_t record_bytes;       /* of those, with their terms and trees */
-    uint64_t version;          /* rises whenever postings may move */
-    time_ms expiry_min_ms;     /* the earliest that any document has ever had */
-    time_ms last_scan_ms;      /* the latest wall time of any scan */
-    struct buffer scratch;     /* for one word or tag */
-    struct doc_size next_size; /* of the document whose records are being written */
+    size_t record_bytes;   /* of those, with their terms and trees */
+    uint64_t version;      /* rises whenever postings may move */
+    struct buffer scratch; /* for one word or tag */
+    /* These three are of the document whose records are being written. */
+    struct doc_size next_size;
+    uint64_t next_record_count;
+    struct buffer next_numbers;
     struct doc_writer *writer; /* owned; NULL unless that takes more than one step */
 
     struct index_sweep sweep;
@@ -60,10 +61,11 @@ struct search_index {
     struct pair_tree retired_terms;
 };
 
-/* The text_index of the field in which a word stands. */
-static inline uint64_t index_field_of(const struct search_index *index, uint64_t place)
+static_assert(SEARCH_TEXT_FIELDS_MAX <= 1 << PLACE_FIELD_BITS, "a place has a text_index");
+
+static inline bool text_fields_have(const struct text_fields *fields, unsigned field)
 {
-    return place & (((uint64_t)1 << index->field_bits) - 1);
+    return fields->bits[field / 64] >> field % 64 & 1;
 }
 
 #define INDEX_ID_MAX (((uint64_t)1 << DOC_ID_BITS) - 1)
@@ -119,9 +121,18 @@ static inline bool index_marks_stems(const struct search_index *index)
     return index->definition->language_field.size > 0;
 }
 
-/* Makes the word's pair in `stems`. False: it has none, as when it is short or its own stem. */
-bool index_stem_pair(const struct search_index *index, struct search_term *word,
-                     struct tree_pair *pair);
+static inline bool index_takes_tag(const struct search_field *field, struct bytes tag)
+{
+    return tag.size > 0 || (field->flags & FIELD_INDEXEMPTY);
+}
+
+/* Whether the field's postings or numbers may have ids for values that some snapshot must not see.
+ * Those of all versions of a document are there. */
+static inline bool index_has_versions(const struct search_index *index, uint32_t field)
+{
+    return index->fields[field].changed_at >= doc_table_first_version_death(&index->docs);
+}
+
 /* Gives up the document that is being written. Its records are dead. */
 void index_cancel_writing(struct search_index *index);
 uint32_t index_writing_slot(const struct search_index *index);

@@ -5,6 +5,8 @@
 #include "search/index/index_inside.h"
 
 #include "base/ensure.h"
+#include "search/index/index_change.h"
+#include "search/index/index_terms.h"
 
 /* A sweep begins when a sixth of the records is dead, and the walk for dropped slots at a sixteenth
  * of the documents. Together they stay below the quarter at which writers wait. */
@@ -23,47 +25,17 @@ static bool has_dropped_docs_to_kill(const struct search_index *index)
 static void kill_next_if_dropped(struct search_index *index, int64_t *work)
 {
     struct doc_table *docs = &index->docs;
-    uint64_t id = id_trie_next(&docs->ids, index->next_dropped_id);
+    uint64_t id = doc_pages_next(&docs->columns.pages, index->next_dropped_id);
     *work -= 8;
     if (id == ID_END || docs->dropped_count == 0) {
         index->next_dropped_id = 0;
         return;
     }
     index->next_dropped_id = id + 1;
-    struct search_doc *doc = *id_trie_find(&docs->ids, id);
+    struct search_doc *doc = doc_pages_doc(&docs->columns.pages, id);
     if (doc->is_tombstone || doc_table_is_live(docs, doc)) return;
     *work -= 30 + (int64_t)doc_key(doc).size / 16;
     index_kill(index, doc_table_hash(docs, doc_key(doc)), doc);
-}
-
-/* ---- Terms ---- */
-
-static bool can_free_term(const struct search_index *index)
-{
-    struct pair_run run = pair_tree_first(&index->retired_terms);
-    return run.count > 0 && !doc_table_has_snapshot_before(&index->docs, run.pairs[0].key);
-}
-
-static void free_term(struct search_index *index)
-{
-    struct tree_pair pair = pair_tree_first(&index->retired_terms).pairs[0];
-    pair_tree_remove(&index->retired_terms, NULL, pair, &index->record_bytes);
-    term_destroy(pair.pointer, &index->record_bytes);
-}
-
-static void retire_term(struct search_index *index, struct search_dictionary *dictionary,
-                        struct search_term *term)
-{
-    struct tree_pair pair;
-    if (dictionary == &index->words && index_stem_pair(index, term, &pair))
-        pair_tree_remove(&index->stems, term_compare, pair, &index->record_bytes);
-    dictionary_take(dictionary, term, &index->record_bytes);
-    index->term_count--;
-    pair = (struct tree_pair){ .key = index->docs.last_snapshot, .pointer = term };
-    if (doc_table_has_snapshot_before(&index->docs, pair.key))
-        pair_tree_insert(&index->retired_terms, NULL, pair, &index->record_bytes);
-    else
-        term_destroy(term, &index->record_bytes);
 }
 
 /* ---- The sweep ---- */
@@ -73,9 +45,10 @@ static void count_swept(struct search_index *index, uint64_t count)
     ensure(count <= index->docs.dead_record_count);
     index->docs.dead_record_count -= count;
     index->record_count -= count;
+    counted_terms_fit(&index->counted_terms, index->record_count, &index->record_bytes);
 }
 
-/* Sweeps one block. True: the dictionary is done. Only this removes terms, so it can keep one. */
+/* Sweeps one block. True: the dictionary is done. Nobody else removes the term that it is at. */
 static bool sweep_terms(struct search_index *index, struct search_dictionary *dictionary,
                         int64_t *work)
 {
@@ -87,8 +60,8 @@ static bool sweep_terms(struct search_index *index, struct search_dictionary *di
     }
     struct search_term *term = sweep->term;
     uint64_t count = term->postings.count;
-    bool is_done =
-        postings_sweep(&term->postings, &index->docs.ids, &sweep->from, &index->record_bytes, work);
+    bool is_done = postings_sweep(&term->postings, &index->docs.columns.pages, &sweep->from,
+                                  &index->record_bytes, work);
     count_swept(index, count - term->postings.count);
     index->version++;
     if (!is_done) return false;
@@ -100,7 +73,7 @@ static bool sweep_terms(struct search_index *index, struct search_dictionary *di
     *work -= 10;
     if (term->postings.count == 0) {
         *work -= 80 + term->size / 4;
-        retire_term(index, dictionary, term);
+        index_retire_term(index, dictionary, term);
     }
     return sweep->term == NULL;
 }
@@ -113,7 +86,7 @@ static bool sweep_numbers(struct search_index *index, struct pair_tree *numbers,
     for (size_t i = 0; i < run.count; i++) {
         struct tree_pair pair = index->sweep.last_number = run.pairs[i];
         *work -= 1;
-        if (id_trie_find(&index->docs.ids, index_id_of_pair(pair)) != NULL) continue;
+        if (doc_pages_has(&index->docs.columns.pages, index_id_of_pair(pair))) continue;
         pair_tree_remove(numbers, NULL, pair, &index->record_bytes);
         count_swept(index, 1);
         *work -= 15;
@@ -158,19 +131,21 @@ static struct vector_store *find_untidy_vectors(const struct search_index *index
 
 bool search_index_is_untidy(const struct search_index *index)
 {
-    return doc_table_can_free_tombstone(&index->docs) || can_free_term(index) ||
-           has_dropped_docs_to_kill(index) || has_records_to_sweep(index) ||
-           find_untidy_vectors(index) != NULL;
+    return doc_table_can_free_version(&index->docs) || doc_table_can_free_tombstone(&index->docs) ||
+           index_can_free_term(index) || has_dropped_docs_to_kill(index) ||
+           has_records_to_sweep(index) || find_untidy_vectors(index) != NULL;
 }
 
 /* Documents go first, so that one sweep finds all their records. */
 void search_index_tidy(struct search_index *index, int64_t *work)
 {
+    while (*work > 0 && doc_table_can_free_version(&index->docs))
+        index_free_version(index, doc_table_take_version(&index->docs), work);
     while (*work > 0 && doc_table_can_free_tombstone(&index->docs)) {
         doc_table_free_tombstone(&index->docs);
         *work -= 50;
     }
-    for (; *work > 0 && can_free_term(index); *work -= 20) free_term(index);
+    for (; *work > 0 && index_can_free_term(index); *work -= 20) index_free_term(index);
     while (*work > 0 && has_dropped_docs_to_kill(index)) kill_next_if_dropped(index, work);
     for (struct vector_store *store; *work > 0 && (store = find_untidy_vectors(index)) != NULL;)
         vector_store_tidy(store, work);

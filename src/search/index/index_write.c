@@ -7,6 +7,8 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "base/table_inline.h"
+#include "search/index/index_change.h"
+#include "search/index/index_terms.h"
 #include "search/words.h"
 
 /* Words are looked up in batches, stage by stage, so that their cache misses overlap. */
@@ -18,6 +20,10 @@
 /* A document of more bytes is written in steps. A value counts as so many, and a vector as none. */
 #define ONE_STEP_SIZE_MAX (8 * KIB)
 #define VALUE_SIZE        8
+/* A TAG field keeps so many distinct pieces, and one more for so many documents. Beyond that they
+ * are identities, which nobody counts, and which would take much memory. */
+#define TAG_VALUES_MIN     4096
+#define DOCS_PER_TAG_VALUE 8
 
 struct word_batch {
     struct {
@@ -33,7 +39,6 @@ struct word_batch {
 struct doc_writer {
     const struct search_document *document; /* borrowed */
     struct doc_facts facts;
-    uint64_t records_before; /* the index's count */
     size_t value_at;
     uint64_t position;
     bool is_in_value, is_cutting; /* the second, if that value is a text */
@@ -51,44 +56,19 @@ struct slow_writer {
 
 /* ---- Records ---- */
 
-bool index_stem_pair(const struct search_index *index, struct search_term *word,
-                     struct tree_pair *pair)
-{
-    if (index_marks_stems(index) || index_is_marked(term_text(word))) return false;
-    struct bytes stem = words_indexed_stem(index->definition->language, term_text(word));
-    if (stem.size == 0) return false;
-    *pair = (struct tree_pair){ .key = dictionary_hash(&index->words, stem), .pointer = word };
-    return true;
-}
-
-static struct search_term *find_or_add_term(struct search_index *index, uint64_t hash,
-                                            struct bytes text, int64_t *work)
-{
-    *work -= 8 + (int64_t)text.size / 4;
-    struct search_term *term = dictionary_find(&index->words, hash, text);
-    if (term != NULL) return term;
-
-    *work -= 80;
-    term = dictionary_add(&index->words, hash, text, BYTES_EMPTY, &index->record_bytes);
-    index->term_count++;
-    struct tree_pair stem;
-    if (index_stem_pair(index, term, &stem))
-        pair_tree_insert(&index->stems, term_compare, stem, &index->record_bytes);
-    return term;
-}
-
 static void add_posting(struct search_index *index, struct search_term *term, uint64_t place)
 {
     struct posting posting = { index->docs.last_id + 1, place };
     postings_append(&term->postings, posting, &index->record_bytes);
     index->record_count++;
+    index->next_record_count++;
 }
 
 static void add_word(struct search_index *index, struct search_term *word, uint64_t place,
                      bool is_counted)
 {
     struct postings *postings = &word->postings;
-    uint64_t weight = is_counted ? index->text_weights[index_field_of(index, place)] : 0;
+    uint64_t weight = is_counted ? index->text_weights[place_field(place)] : 0;
     uint64_t before = postings->last_id > index->docs.last_id ? postings->last_frequency : 0;
     postings->last_frequency = (uint32_t)MIN(before + weight, UINT32_MAX);
     index->next_size.length += weight;
@@ -109,7 +89,7 @@ static void flush_words(struct search_index *index, struct word_batch *batch, in
     struct search_term *terms[WORD_BATCH_MAX];
     for (size_t i = 0; i < batch->count; i++) {
         struct bytes text = bytes_of(batch->texts + batch->words[i].start, batch->words[i].size);
-        terms[i] = find_or_add_term(index, batch->words[i].hash, text, work);
+        terms[i] = index_find_or_add_word(index, batch->words[i].hash, text, work);
         postings_prefetch_end(&terms[i]->postings);
     }
     for (size_t i = 0; i < batch->count; i++)
@@ -124,7 +104,7 @@ static inline void batch_word(struct search_index *index, struct word_batch *bat
     if (batch->count == WORD_BATCH_MAX || text.size > sizeof(batch->texts) - batch->texts_size)
         flush_words(index, batch, work);
     if (text.size > sizeof(batch->texts)) {
-        add_word(index, find_or_add_term(index, hash, text, work), place, is_counted);
+        add_word(index, index_find_or_add_word(index, hash, text, work), place, is_counted);
         return;
     }
     if (index->words.table != NULL) table_prefetch_bucket(index->words.table, hash);
@@ -140,7 +120,7 @@ static inline void batch_word(struct search_index *index, struct word_batch *bat
 static struct search_term *find_or_add_word(struct search_index *index, struct bytes text,
                                             int64_t *work)
 {
-    return find_or_add_term(index, dictionary_hash(&index->words, text), text, work);
+    return index_find_or_add_word(index, dictionary_hash(&index->words, text), text, work);
 }
 
 static void add_marked(struct search_index *index, struct bytes text, uint64_t place, int64_t *work)
@@ -172,8 +152,7 @@ static bool add_words(struct search_index *index, struct doc_writer *writer,
     const struct search_field *field = &index->definition->fields[value->field];
     if (value->text.size == 0 && (field->flags & FIELD_INDEXEMPTY)) {
         /* An empty value is the empty word, which takes no position. */
-        add_marked(index, BYTES_EMPTY, writer->position << index->field_bits | field->text_index,
-                   work);
+        add_marked(index, BYTES_EMPTY, place_of(writer->position, field->text_index), work);
         return true;
     }
     struct search_language *language = index->definition->language;
@@ -185,7 +164,7 @@ static bool add_words(struct search_index *index, struct doc_writer *writer,
     struct word word;
     bool has_word;
     while ((has_word = word_cutter_next(&writer->cutter, &word))) {
-        uint64_t place = writer->position++ << index->field_bits | field->text_index;
+        uint64_t place = place_of(writer->position++, field->text_index);
         batch_word(index, &batch, word.text, place, !word.is_stop_word, work);
         if (word.kind == WORD_BIGRAM) {
             batch_word(index, &batch, word.character, place, false, work);
@@ -223,48 +202,16 @@ static void add_missing_fields(struct search_index *index, const struct search_d
     }
 }
 
-static bool may_be_cut(struct bytes value, char separator)
-{
-    if (value.size == 0 || separator == 0) return value.size == 0;
-    return (uint8_t)value.data[0] <= ' ' || (uint8_t)value.data[value.size - 1] <= ' ' ||
-           bytes_index_of(value, separator) >= 0;
-}
-
-/* A SORTABLE field keeps the capitals of each new tag, so that facets need not read the keys. Other
- * fields save that memory. */
-static struct search_term *find_or_add_tag(struct search_index *index,
-                                           const struct search_value *value, struct bytes text,
-                                           int64_t *work)
-{
-    struct field_index *own = &index->fields[value->field];
-    uint64_t hash = dictionary_hash(&own->tags, text);
-    *work -= 8 + (int64_t)text.size / 4;
-    struct search_term *term = dictionary_find(&own->tags, hash, text);
-    if (term != NULL) return term;
-
-    *work -= 80;
-    index->term_count++;
-    bool keeps_spelling = (index->definition->fields[value->field].flags & FIELD_SORTABLE) &&
-                          value->text.size == text.size && !bytes_equal(value->text, text);
-    return dictionary_add(&own->tags, hash, text, keeps_spelling ? value->text : BYTES_EMPTY,
-                          &index->record_bytes);
-}
-
 static bool add_tags(struct search_index *index, struct doc_writer *writer,
-                     const struct search_value *value, bool is_first, int64_t *work)
+                     const struct search_value *value, int64_t *work)
 {
     const struct search_field *field = &index->definition->fields[value->field];
-    struct field_index *own = &index->fields[value->field];
-    if (!writer->is_in_value) {
-        own->has_cut_values |= !is_first || may_be_cut(value->text, field->separator);
-        writer->rest = value->text;
-    }
-    bool keeps_case = field->flags & FIELD_CASESENSITIVE;
-    while (words_next_tag(field->separator, keeps_case, &writer->rest, &index->scratch)) {
+    if (!writer->is_in_value) writer->rest = value->text;
+    while (words_next_tag(field->separator, field->flags & FIELD_CASESENSITIVE, &writer->rest,
+                          &index->scratch)) {
         struct bytes text = buffer_bytes(&index->scratch);
-        if (text.size > 0 || (field->flags & FIELD_INDEXEMPTY)) {
-            struct search_term *term = find_or_add_tag(index, value, text, work);
-            own->has_other_spellings |= !bytes_equal(term_spelling(term), value->text);
+        if (index_takes_tag(field, text)) {
+            struct search_term *term = index_find_or_add_tag(index, value->field, text, work);
             if (term->postings.last_id <= index->docs.last_id) add_posting(index, term, 0);
         }
         if (--*work <= 0) return false;
@@ -275,8 +222,10 @@ static bool add_tags(struct search_index *index, struct doc_writer *writer,
 static void add_number(struct search_index *index, const struct search_value *value, int64_t *work)
 {
     struct tree_pair pair = index_number_pair(value->number, index->docs.last_id + 1);
-    index->record_count +=
+    bool is_new =
         pair_tree_insert(&index->fields[value->field].numbers, NULL, pair, &index->record_bytes);
+    index->record_count += is_new;
+    index->next_record_count += is_new;
     *work -= 40;
 }
 
@@ -286,7 +235,7 @@ static bool add_value(struct search_index *index, struct doc_writer *writer, int
     const struct search_field *field = &index->definition->fields[value->field];
     if (field->flags & FIELD_NOINDEX) return true;
     bool is_first = writer->value_at == 0 || value[-1].field != value->field;
-    if (field->type == FIELD_TAG) return add_tags(index, writer, value, is_first, work);
+    if (field->type == FIELD_TAG) return add_tags(index, writer, value, work);
     if (search_type_has_numbers(field->type)) add_number(index, value, work);
     if (field->type != FIELD_TEXT) return true;
     if (!is_first && !writer->is_in_value) writer->position += VALUE_GAP;
@@ -334,47 +283,104 @@ static uint64_t digest_value(const struct search_index *index, uint64_t digest, 
     return hash_bytes(&key, value);
 }
 
-static uint64_t digest_values(const struct search_index *index,
-                              const struct search_document *document, int64_t *work)
+/* Leaves no pieces if the value is too long. */
+static void cut_pieces(const struct search_definition *definition,
+                       const struct search_value *values, size_t count, struct tag_pieces *pieces)
+{
+    char separator = definition->is_json ? 0 : definition->fields[values->field].separator;
+    size_t size = 0;
+    pieces->count = 0;
+    for (size_t i = 0; i < count; i++) {
+        struct bytes rest = values[i].text, piece = rest;
+        size += rest.size + 1;
+        do {
+            if (size > TAG_VALUE_SIZE_MAX || pieces->count == TAG_PIECES_MAX || rest.data == NULL) {
+                pieces->count = 0;
+                return;
+            }
+            if (separator != 0) bytes_next_part(&rest, separator, &piece);
+            pieces->items[pieces->count++] = piece;
+        } while (separator != 0 && rest.data != NULL);
+    }
+}
+
+/* Adds one field's values to `next_numbers`, as far as a record has them. True: they can change in
+ * place. */
+static bool keep_values(struct search_index *index, const struct search_value *values, size_t count,
+                        int64_t *work)
+{
+    struct doc_table *docs = &index->docs;
+    uint32_t field = values->field;
+    enum search_field_type type = index->definition->fields[field].type;
+    if (search_type_has_numbers(type)) {
+        for (size_t i = 0; i < count; i++)
+            doc_numbers_append(&index->next_numbers, field, values[i].number);
+        *work -= 2 * (int64_t)count;
+        return count <= CHANGED_NUMBERS_MAX;
+    }
+    struct tag_values *tags = type == FIELD_TAG ? doc_columns_tags(&docs->columns, field) : NULL;
+    if (tags == NULL) return false;
+    size_t count_max = TAG_VALUES_MIN + table_count(docs->by_key) / DOCS_PER_TAG_VALUE;
+    struct tag_pieces pieces;
+    struct tag_ordinals ordinals;
+    cut_pieces(index->definition, values, count, &pieces);
+    tag_values_hold(tags, &pieces, count_max, &ordinals, &docs->bytes);
+    for (size_t i = 0; i < ordinals.count; i++)
+        doc_numbers_append(&index->next_numbers, field, numeric_of_double(ordinals.items[i]));
+    *work -= 6 * (int64_t)ordinals.count;
+    return ordinals.items[0] != ORDINAL_UNKNOWN;
+}
+
+static struct bytes bytes_to_digest(const struct search_index *index,
+                                    const struct search_value *value)
+{
+    if (index->definition->fields[value->field].type != FIELD_NUMERIC) return value->text;
+    /* With its remainder, but without the padding behind that. */
+    return bytes_of(&value->number, sizeof(double) + sizeof(value->number.remainder));
+}
+
+/* Sets the numbers of the facts, and their digest of all that cannot change in place. */
+static void read_values(struct search_index *index, const struct search_document *document,
+                        struct doc_facts *facts, int64_t *work)
 {
     uint64_t digest = 0;
     if (document->language != NULL)
         digest = hash_bytes(&index->docs.rules.hash_key, bytes_text(document->language));
-    for (size_t i = 0; i < document->value_count; i++) {
-        const struct search_value *value = &document->values[i];
-        bool is_number = index->definition->fields[value->field].type == FIELD_NUMERIC;
-        struct bytes bytes =
-            is_number ? bytes_of(&value->number.real, sizeof(double)) : value->text;
-        /* With its remainder, but without the padding behind that. */
-        if (value->number.remainder != 0)
-            bytes = bytes_of(&value->number, sizeof(double) + sizeof(value->number.remainder));
-        digest = digest_value(index, digest, value->field, bytes);
-        *work -= 2 + (int64_t)bytes.size / 32;
+    buffer_clear(&index->next_numbers);
+    const struct search_value *values = document->values;
+    size_t end = 0;
+    for (uint32_t field = 0; field < index->field_count; field++) {
+        size_t start = end;
+        while (end < document->value_count && values[end].field == field) end++;
+        if (start == end && (index->definition->fields[field].flags & FIELD_INDEXMISSING))
+            digest = digest_value(index, digest, 2 * SEARCH_FIELDS_MAX + field, BYTES_EMPTY);
+        if (start == end || keep_values(index, values + start, end - start, work)) continue;
+        for (size_t i = start; i < end; i++) {
+            struct bytes bytes = bytes_to_digest(index, &values[i]);
+            digest = digest_value(index, digest, field, bytes);
+            *work -= 2 + (int64_t)bytes.size / 32;
+        }
     }
     for (size_t i = 0; i < document->misfit_count; i++)
-        digest = digest_value(index, digest, DOC_SCORE_FIELD + 1 + document->misfits[i].field,
+        digest = digest_value(index, digest, SEARCH_FIELDS_MAX + document->misfits[i].field,
                               BYTES_EMPTY);
-    if (!document->has_score) return digest;
-    return digest_value(index, digest, DOC_SCORE_FIELD, bytes_of(&document->score, sizeof(float)));
-}
-
-static bool can_keep_id(const struct search_index *index, const struct search_doc *doc,
-                        const struct doc_facts *facts)
-{
-    if (doc->digest != facts->digest || doc->slot != facts->slot) return false;
-    if (!doc_table_is_live(&index->docs, doc)) return false;
-    /* An open scan must go on seeing the document as expired, or as not expired. */
-    return doc->expiry_ms == facts->expiry_ms || list_is_empty(&index->docs.snapshots) ||
-           MIN(doc->expiry_ms, facts->expiry_ms) >= index->last_scan_ms;
+    if (document->has_score)
+        doc_numbers_append(&index->next_numbers, DOC_SCORE_FIELD,
+                           numeric_of_double((double)document->score));
+    const uint8_t *numbers = (const uint8_t *)index->next_numbers.data;
+    facts->numbers = (struct doc_numbers){ numbers, numbers + index->next_numbers.size };
+    facts->digest = digest;
 }
 
 static void add_document(struct search_index *index, struct doc_writer *writer,
                          struct search_doc *old, int64_t *work)
 {
     writer->facts.size = index->next_size;
-    writer->facts.record_count = index->record_count - writer->records_before;
+    writer->facts.record_count = index->next_record_count;
     if (index->has_vectors) put_vectors(index, writer->document, old == NULL ? 0 : old->id, work);
-    doc_table_add(&index->docs, &writer->facts, old, writer->document, index->definition->fields);
+    doc_table_add(&index->docs, &writer->facts, old);
+    counted_terms_fit(&index->counted_terms, index->record_count, &index->record_bytes);
+    buffer_trim(&index->next_numbers, SCRATCH_MAX);
 }
 
 static size_t size_to_cut(const struct search_index *index, const struct search_document *document)
@@ -412,17 +418,18 @@ void search_index_put(struct search_index *index, struct bytes key, uint32_t slo
         .expiry_ms = document->expiry_ms == EXPIRY_NONE ? TIME_NEVER : document->expiry_ms,
     };
     struct doc_facts *facts = &writer.facts;
-    index->expiry_min_ms = MIN(index->expiry_min_ms, facts->expiry_ms);
     if (index->docs.by_key != NULL) table_prefetch_bucket(index->docs.by_key, facts->hash);
-    facts->digest = digest_values(index, document, work);
+    read_values(index, document, facts, work);
     *work -= 30 + (int64_t)key.size / 16;
     struct search_doc *old = doc_table_find(&index->docs, facts->hash, key);
-    if (old != NULL && can_keep_id(index, old, facts)) {
-        old->expiry_ms = facts->expiry_ms;
+    if (old != NULL && old->digest == facts->digest && old->slot == slot &&
+        doc_table_is_live(&index->docs, old)) {
+        index_change(index, old, facts, work);
+        buffer_trim(&index->next_numbers, SCRATCH_MAX);
         return;
     }
     writer.document = document;
-    writer.records_before = index->record_count;
+    index->next_record_count = 0;
     writer.value_at = writer.position = 0;
     writer.is_in_value = writer.is_cutting = false;
     index->next_size = (struct doc_size){ 0 };
@@ -466,7 +473,8 @@ void index_cancel_writing(struct search_index *index)
 {
     struct doc_writer *writer = &slow_writer_of(index)->writer;
     if (writer->is_cutting) word_cutter_fini(&writer->cutter);
-    index->docs.dead_record_count += index->record_count - writer->records_before;
+    index->docs.dead_record_count += index->next_record_count;
+    doc_columns_release(&index->docs.columns, writer->facts.numbers, &index->docs.bytes);
     index->docs.last_id++;
     end_writing(index);
 }
@@ -484,6 +492,11 @@ bool search_index_is_writing(const struct search_index *index)
 bool search_index_is_writing_key(const struct search_index *index, struct bytes key)
 {
     return index->writer != NULL && bytes_equal(index->writer->facts.key, key);
+}
+
+struct bytes search_index_writing_key(const struct search_index *index)
+{
+    return slow_writer_of(index)->writer.facts.key;
 }
 
 size_t search_index_writing_size(const struct search_index *index)

@@ -1,143 +1,78 @@
-/* How each kind of iterator answers. Each looks at the work only after it has got on, so that a
+/* How groups, lists and ranges answer. Each looks at the work only after it has got on, so that a
  * query ends however small its slices are. */
 #include "search/index/iterator.h"
 
 #include "base/ensure.h"
 #include "base/heap_array.h"
+#include "search/index/phrase.h"
+#include "search/index/pour.h"
 #include "search/index/proximity.h"
+#include "search/index/scoring.h"
+#include "search/index/term_iterator.h"
+#include <math.h>
 
-/* With so many of a term's postings between two ids of a list, skipping begins to pay. */
-#define DENSITY_RATIO_MAX 64
-/* So many terms, as of a word and its stem, are looked at one by one faster than through a heap. */
+/* So many terms, as of a word and its stem, are asked faster than they are poured. */
 #define FEW_TERMS_MAX 16
-/* A list that takes no more than this costs about as much as its iterator, and needs no budget. */
-#define SMALL_LIST_SIZE_MAX KIB
 
-/* ---- Words and tags ---- */
-
-static struct posting seek(struct iterator_context *context, struct search_iterator *term,
-                           uint64_t id, uint64_t place)
+static void hit_all(struct batch_question *question)
 {
-    postings_seek(&term->term.cursor, (struct posting){ id, place }, context->index->version,
-                  context->work);
-    return term->term.cursor.posting;
+    batch_all_places(question->hits);
+    question->hit_count = question->batch.count;
 }
 
-static enum iterator_answer ask_term(struct iterator_context *context, struct search_iterator *term,
-                                     uint64_t id)
+/* Asks a child about a batch, or goes on with that. NULL: the question is open. */
+static const struct batch_question *ask_child(struct iterator_context *context,
+                                              struct batch_question *question,
+                                              struct search_iterator *child, struct id_batch batch,
+                                              uint64_t demand)
 {
-    struct posting found = seek(context, term, id, 0);
-    while (found.id == id && !iterator_is_in_fields(context, term->term.fields, found.place)) {
-        found = seek(context, term, id, found.place + 1);
-        if (--*context->work <= 0) return ANSWER_OPEN;
-    }
-    bool matches = found.id == id;
-    term->next = matches ? seek(context, term, id + 1, 0).id : found.id;
-    return matches ? ANSWER_YES : ANSWER_NO;
-}
-
-/* Each word in turn seeks the position that it would have. One that is found further on moves the
- * phrase's first position, and the words begin again. */
-static enum iterator_answer ask_phrase(struct iterator_context *context,
-                                       struct search_iterator *phrase, uint64_t id)
-{
-    unsigned field_bits = context->index->field_bits;
-    for (;;) {
-        uint32_t at = phrase->group.at;
-        uint64_t wanted = phrase->group.bound + at;
-        struct posting found = seek(context, phrase->group.children[at], id, wanted << field_bits);
-        uint64_t position = found.place >> field_bits;
-        uint64_t field = index_field_of(context->index, found.place);
-        if (at == 0) phrase->group.field = field;
-        /* Positions run on into the next field, but a phrase does not. */
-        position += !iterator_is_in_fields(context, &phrase->node->text_fields, found.place) ||
-                    (position == wanted && field != phrase->group.field);
-        bool fits = found.id == id && position == wanted;
-        if (found.id != id || (fits && at + 1 == phrase->group.count)) {
-            phrase->next = fits ? id + 1 : found.id;
-            phrase->group.at = 0;
-            phrase->group.bound = 0;
-            return fits ? ANSWER_YES : ANSWER_NO;
-        }
-        phrase->group.at = fits ? at + 1 : 0;
-        phrase->group.bound = position - at;
-        if (--*context->work <= 0) return ANSWER_OPEN;
-    }
+    if (!question->is_asking) question_begin(context, &question->inner, batch, demand);
+    question->is_asking = !iterator_ask(context, child, question->inner);
+    return question->is_asking ? NULL : question->inner;
 }
 
 /* ---- AND, OR and NOT ---- */
 
-/* A term and a bitmap that are about equally dense would take turns at every step. It is much
- * faster to read the term's postings straight through, and to test the bit of each. */
-static void skip_by_bitmap(struct iterator_context *context, struct search_iterator *all)
+/* Keeps of an AND's ids so far those that the child matches. */
+static void narrow(struct batch_question *question, const struct search_iterator *child,
+                   const struct batch_question *answer, bool is_scored)
 {
-    if (all->group.count < 2) return;
-    struct search_iterator **children = all->group.children;
-    bool is_term_first = children[0]->kind == ITERATOR_TERM;
-    struct search_iterator *term = children[!is_term_first], *list = children[is_term_first];
-    if (term->kind != ITERATOR_TERM || list->kind != ITERATOR_LIST) return;
-    if (list->ids.list->bitmap.words == NULL || all->next == ID_END) return;
-    if (term->estimate / DENSITY_RATIO_MAX > list->estimate) return;
-    seek(context, term, all->next, 0);
-    postings_skip_to_bit(&term->term.cursor, &list->ids.list->bitmap, context->work);
-    all->next = term->term.cursor.posting.id;
-}
-
-static bool has_few_terms(const struct search_iterator *iterator)
-{
-    if (iterator->kind != ITERATOR_OR) return iterator->kind == ITERATOR_TERM;
-    return iterator->node->first_child == NULL && iterator->group.count <= FEW_TERMS_MAX &&
-           iterator->group.set == NULL;
-}
-
-/* Returns the first id from `id` on that any of those terms has, in whichever field. */
-static inline uint64_t seek_terms(struct iterator_context *context,
-                                  struct search_iterator *iterator, uint64_t id)
-{
-    if (iterator->kind == ITERATOR_TERM) return seek(context, iterator, id, 0).id;
-    uint64_t first = ID_END;
-    for (uint32_t i = 0; i < iterator->group.count; i++) {
-        struct search_iterator *term = iterator->group.children[i];
-        if (term->term.cursor.posting.id < id) seek(context, term, id, 0);
-        first = MIN(first, term->term.cursor.posting.id);
+    uint32_t count = answer->hit_count;
+    const uint8_t *places = answer->hits;
+    for (uint32_t i = 0; is_scored && i < count; i++)
+        question->shares[i] =
+            question->shares[places[i]] + (child->is_scored ? answer->shares[i] : child->share);
+    if (count == question->hit_count) return;
+    for (uint32_t i = 0; i < count; i++) {
+        uint8_t place = places[i];
+        question->offsets[i] = question->offsets[place];
+        question->hits[i] = question->hits[place];
     }
-    return first;
+    question->hit_count = count;
 }
 
-/* The cursors of the two rarest words leapfrog to the next id that both have, which costs half as
- * much as asking for each id between. That is wasted on an AND that is asked only now and then. */
-static void skip_by_terms(struct iterator_context *context, struct search_iterator *all,
-                          uint64_t demand)
+static bool ask_and(struct iterator_context *context, struct search_iterator *all,
+                    struct batch_question *question)
 {
-    struct search_iterator **children = all->group.children;
-    if (all->group.count < 2 || demand < all->estimate / 4) return;
-    if (!has_few_terms(children[0]) || !has_few_terms(children[1])) return;
-    while (all->next != ID_END && (*context->work -= 3) > 0) {
-        uint64_t id = seek_terms(context, children[0], all->next);
-        all->next = id == ID_END ? id : seek_terms(context, children[1], id);
-        if (all->next == id) return;
+    struct id_batch batch = question->batch;
+    if (!question->is_open) {
+        hit_all(question);
+        memcpy(question->offsets, batch.offsets, batch.count * sizeof(*batch.offsets));
+        if (all->is_scored) memset(question->shares, 0, batch.count * sizeof(double));
     }
-}
-
-static enum iterator_answer ask_and(struct iterator_context *context, struct search_iterator *all,
-                                    uint64_t id, uint64_t demand)
-{
-    struct search_iterator **children = all->group.children;
-    for (;;) {
-        struct search_iterator *child = children[all->group.at];
-        uint64_t its_demand = all->group.at == 0 ? demand : MIN(demand, children[0]->estimate);
-        enum iterator_answer answer = iterator_ask(context, child, id, its_demand);
-        if (answer == ANSWER_OPEN) return answer;
-        all->group.bound = MAX(all->group.bound, child->next);
-        if (answer == ANSWER_NO || ++all->group.at == all->group.count) {
-            all->group.at = 0;
-            all->next = all->group.bound;
-            skip_by_bitmap(context, all);
-            skip_by_terms(context, all, demand);
-            return answer;
-        }
-        if (*context->work <= 0) return ANSWER_OPEN;
+    while (question->at < all->group.count && question->hit_count > 0) {
+        uint32_t at = (question->at + all->group.first) % all->group.count;
+        struct search_iterator *child = all->group.children[at];
+        struct id_batch rest = { batch.base, question->offsets, question->hit_count };
+        uint64_t demand = at == 0 ? question->demand : MIN(question->demand, all->estimate);
+        const struct batch_question *answer = ask_child(context, question, child, rest, demand);
+        if (answer == NULL) return false;
+        all->next = MAX(all->next, child->next);
+        narrow(question, child, answer, all->is_scored);
+        question->at++;
+        if (!context_spend(context, 1 + answer->hit_count / 16)) return false;
     }
+    return true;
 }
 
 static inline bool is_next_lower(const void *a, const void *b, void *context)
@@ -154,160 +89,175 @@ static inline unsigned sink_first(struct search_iterator **children, size_t coun
     return heap_sink(heap, 0, &first);
 }
 
-static enum iterator_answer ask_or(struct iterator_context *context, struct search_iterator *any,
-                                   uint64_t id, uint64_t demand)
+/* Until an OR has its answer, its marks and shares stand at the places of their ids. */
+static void unite(struct batch_question *question, const struct search_iterator *child,
+                  const struct batch_question *answer, bool is_scored, bool takes_best)
 {
-    struct search_iterator **heap = any->group.children;
-    enum iterator_answer answer = ANSWER_NO;
-    while (answer == ANSWER_NO && heap[0]->next <= id) {
-        answer = iterator_ask(context, heap[0], id, demand);
-        if (answer == ANSWER_OPEN) return answer;
-        *context->work -= sink_first(heap, any->group.count);
-        if (answer == ANSWER_NO && *context->work <= 0 && heap[0]->next <= id) return ANSWER_OPEN;
+    uint32_t count = answer->hit_count;
+    question->found_count += count > 0;
+    for (uint32_t i = 0; i < count; i++) {
+        uint8_t place = answer->hits[i];
+        question->marks[place] = true;
+        if (!is_scored) continue;
+        double share = child->is_scored ? answer->shares[i] : child->share;
+        double before = question->shares[place];
+        question->shares[place] = takes_best ? MAX(before, share) : before + share;
     }
-    any->next = MAX(id + 1, heap[0]->next);
-    return answer;
 }
 
-static enum iterator_answer ask_not(struct iterator_context *context,
-                                    struct search_iterator *negation, uint64_t id, uint64_t demand)
+static void hit_marked(struct batch_question *question, bool is_scored)
 {
-    enum iterator_answer answer = iterator_ask(context, negation->group.children[0], id, demand);
-    if (answer == ANSWER_OPEN) return answer;
-    negation->next = id + 1;
-    return answer == ANSWER_YES ? ANSWER_NO : ANSWER_YES;
+    uint32_t count = 0, end = question->batch.count;
+    if (memchr(question->marks, false, end) == NULL) {
+        hit_all(question);
+        return;
+    }
+    for (uint32_t i = 0; i < end; i++) {
+        question->hits[count] = (uint8_t)i;
+        if (is_scored) question->shares[count] = question->shares[i];
+        count += question->marks[i];
+    }
+    question->hit_count = count;
+}
+
+static bool ask_or(struct iterator_context *context, struct search_iterator *any,
+                   struct batch_question *question)
+{
+    struct id_batch batch = question->batch;
+    struct search_iterator **heap = any->group.children;
+    bool takes_best = any->is_scored && scoring_takes_best(context->scoring, any);
+    if (!question->is_open) {
+        question->found_count = 0;
+        memset(question->marks, any->kind == ITERATOR_OPTIONAL, sizeof(question->marks));
+        if (any->is_scored) memset(question->shares, 0, batch.count * sizeof(double));
+        if (any->is_scored && any->is_lead) scoring_keep_lengths(context, question);
+        if (any->word != NULL) scoring_begin_word(context, any->word, batch.count);
+    }
+    while (question->is_asking || heap[0]->next <= batch_last(batch)) {
+        const struct batch_question *answer =
+            ask_child(context, question, heap[0], batch, question->demand);
+        if (answer == NULL) return false;
+        unite(question, heap[0], answer, any->is_scored, takes_best);
+        int64_t work = answer->hit_count / 16 + sink_first(heap, any->group.count);
+        if (!context_spend(context, work)) return false;
+    }
+    if (any->word != NULL && !scoring_add_stem(context, any, question)) return false;
+    if (any->is_scored && any->is_lead) context->scoring->measured = NULL;
+    if (any->kind == ITERATOR_OR) any->next = heap[0]->next;
+    hit_marked(question, any->is_scored);
+    return true;
+}
+
+static bool ask_not(struct iterator_context *context, struct search_iterator *negation,
+                    struct batch_question *question)
+{
+    const struct batch_question *answer = ask_child(context, question, negation->group.children[0],
+                                                    question->batch, question->demand);
+    if (answer == NULL) return false;
+    memset(question->marks, true, sizeof(question->marks));
+    for (uint32_t i = 0; i < answer->hit_count; i++) question->marks[answer->hits[i]] = false;
+    hit_marked(question, false);
+    context_spend(context, question->batch.count / 8);
+    return true;
 }
 
 /* ---- Lists and ranges ---- */
 
-static struct id_bounds bounds_of(const struct iterator_context *context, uint64_t count)
+static bool ask_list(struct iterator_context *context, struct search_iterator *iterator,
+                     struct batch_question *question)
 {
-    return (struct id_bounds){ count, context->first_id, context->snapshot->last_id };
+    question->hit_count = id_list_keep(iterator->list, question->batch, question->hits);
+    iterator->next = id_list_seek(iterator->list, batch_last(question->batch) + 1);
+    context_spend(context, question->batch.count / 8);
+    return true;
 }
 
-struct id_list *iterator_create_list(struct iterator_context *context, size_t capacity)
+/* Whether a range or an OR costs less as a list, if it is asked for so many ids. */
+static bool should_pour(const struct iterator_context *context,
+                        const struct search_iterator *iterator, uint64_t demand)
 {
-    struct id_bounds bounds = bounds_of(context, capacity);
-    struct id_list *list = arena_alloc(&context->arena, sizeof(*list) + id_list_room_size(bounds));
-    id_list_init(list, bounds, list + 1);
-    return list;
+    uint64_t estimate = iterator->estimate;
+    if (iterator->kind == ITERATOR_OR) {
+        uint64_t count = iterator->group.leaf_count;
+        return count > FEW_TERMS_MAX && estimate / 16 / count <= demand;
+    }
+    /* An item of a column costs as much as an id that is poured, and a record as 16. */
+    if (iterator->node->kind == QUERY_RADIUS) return estimate / 2 <= demand;
+    bool has_column = doc_columns_find(&context->index->docs.columns, iterator->node->field) != 0;
+    return (has_column ? 2 * estimate : estimate / 16) <= demand;
 }
 
-static enum iterator_answer ask_list(struct search_iterator *iterator, uint64_t id)
+/* False: the work is used up. */
+static bool turn_into_list_if_cheaper(struct iterator_context *context,
+                                      struct search_iterator *iterator, uint64_t demand)
 {
-    uint64_t found = id_list_seek(iterator->ids.list, id);
-    iterator->next = found == id ? id_list_seek(iterator->ids.list, id + 1) : found;
-    return found == id ? ANSWER_YES : ANSWER_NO;
+    if (!iterator->has_chosen && should_pour(context, iterator, demand))
+        iterator->list = pour_create_list_within_budget(context, iterator->estimate);
+    iterator->has_chosen = true;
+    if (iterator->list == NULL) return true;
+    if (!pour_and_sort(context, iterator, iterator->list)) return false;
+    iterator->kind = ITERATOR_LIST;
+    return true;
 }
 
-static bool has_room(const struct iterator_context *context, struct id_bounds bounds)
+static bool is_in_range(const struct query_node *node, struct numeric number, int64_t *work)
 {
-    return id_list_room_size(bounds) <= MAX(context->list_bytes_left, SMALL_LIST_SIZE_MAX);
+    if (node->kind == QUERY_RADIUS) return search_circle_contains(node->circle, number.real, work);
+    return numeric_compare(number, node->min) >= 0 && numeric_compare(number, node->max) <= 0;
 }
 
-static struct id_list *create_counted_list(struct iterator_context *context, size_t capacity)
+static bool has_number_in_range(struct iterator_context *context, const struct query_node *node,
+                                uint64_t id)
 {
-    size_t size = id_list_room_size(bounds_of(context, capacity));
-    if (size > SMALL_LIST_SIZE_MAX) context->list_bytes_left -= MIN(size, context->list_bytes_left);
-    return iterator_create_list(context, capacity);
-}
-
-/* Reading a document costs as much as setting the bits of 16 ids, as sorting two, or as testing two
- * points. */
-bool iterator_should_collect(const struct iterator_context *context,
-                             const struct search_iterator *range, uint64_t demand)
-{
-    struct id_bounds bounds = bounds_of(context, range->estimate);
-    bool sets_bits = id_list_is_dense(bounds) && range->node->kind == QUERY_RANGE;
-    return has_room(context, bounds) && range->estimate / (sets_bits ? 16 : 2) <= demand;
-}
-
-/* True when all ids are there. The list has room for them: they were counted after the snapshot
- * had begun, and later documents are left out. */
-static bool collect_range(struct iterator_context *context, struct search_iterator *range)
-{
-    const struct pair_tree *numbers = &context->index->fields[range->node->field].numbers;
-    struct tree_pair end = index_number_pair(range->node->max, INDEX_ID_MAX);
-    do {
-        struct pair_run run = pair_tree_after(numbers, NULL, range->ids.last);
-        if (run.count == 0) return true;
-        *context->work -= 15 + (int64_t)run.count / 4;
-        /* The compiler can keep a copy in registers, whatever is written to the list's room. */
-        struct id_list list = *range->ids.list;
-        size_t i = 0;
-        for (; i < run.count && run.pairs[i].key < end.key; i++)
-            id_list_add(&list, index_id_of_pair(run.pairs[i]));
-        for (; i < run.count && run.pairs[i].key == end.key && run.pairs[i].number <= end.number;
-             i++)
-            id_list_add(&list, index_id_of_pair(run.pairs[i]));
-        range->ids.list->count = list.count;
-        if (i < run.count) return true;
-        range->ids.last = run.pairs[run.count - 1];
-    } while (*context->work > 0);
+    const struct search_doc *doc = doc_table_doc(&context->index->docs, context->snapshot, id);
+    if (doc == NULL) return false;
+    struct doc_numbers numbers = doc_numbers_of(doc);
+    context_spend(context, 5 + (numbers.end - numbers.at) / 16);
+    for (struct numeric number; !isnan((number = doc_numbers_next(&numbers, node->field)).real);)
+        if (is_in_range(node, number, context->reader.work)) return true;
     return false;
 }
 
-/* The same for a circle, whose areas also have points that lie outside it. */
-static bool collect_circle(struct iterator_context *context, struct search_iterator *range)
+/* Goes on from `at` for as long as the items decide. */
+static void compare_items(const struct query_node *node, const uint64_t *items,
+                          struct batch_question *question)
 {
-    const struct pair_tree *numbers = &context->index->fields[range->node->field].numbers;
-    const struct search_circle *circle = range->node->circle;
-    do {
-        struct geo_area area = circle->areas[range->ids.area];
-        if (range->ids.last.key == 0) range->ids.last.key = numeric_key_of_real(area.min);
-        struct pair_run run = pair_tree_after(numbers, NULL, range->ids.last);
-        *context->work -= 15;
-        size_t i = 0;
-        for (; i < run.count && numeric_real_of_key(run.pairs[i].key) < area.max; i++) {
-            range->ids.last = run.pairs[i];
-            if (search_circle_contains(circle, numeric_real_of_key(run.pairs[i].key),
-                                       context->work))
-                id_list_add(range->ids.list, index_id_of_pair(run.pairs[i]));
-        }
-        if (i > 0 && i == run.count) continue;
-        range->ids.last = (struct tree_pair){ 0 };
-        if (++range->ids.area == circle->area_count) return true;
-    } while (*context->work > 0);
-    return false;
+    uint64_t min = numeric_key_of_real(node->min.real) + (node->min.remainder > 0);
+    uint64_t max = numeric_key_of_real(node->max.real) - (node->max.remainder < 0);
+    uint64_t width = min <= max ? max - min + 1 : 0;
+    uint32_t at = question->at, count = question->hit_count;
+    for (uint32_t end = question->batch.count; at < end && items[at] != ITEM_IN_RECORD; at++) {
+        question->hits[count] = (uint8_t)at;
+        count += items[at] - min < width;
+    }
+    question->at = at;
+    question->hit_count = count;
 }
 
-static void begin_collecting(struct search_iterator *range, struct id_list *list)
-{
-    range->ids.list = list;
-    if (range->node->kind == QUERY_RANGE) range->ids.last = index_number_pair(range->node->min, 0);
-}
-
-static bool collect(struct iterator_context *context, struct search_iterator *range)
-{
-    if (!id_list_prepare(range->ids.list, context->work)) return false;
-    return range->node->kind == QUERY_RADIUS ? collect_circle(context, range)
-                                             : collect_range(context, range);
-}
-
-static enum iterator_answer ask_range(struct iterator_context *context,
-                                      struct search_iterator *range, uint64_t id, uint64_t demand)
+static bool ask_range(struct iterator_context *context, struct search_iterator *range,
+                      struct batch_question *question)
 {
     const struct query_node *node = range->node;
-    if (!range->ids.has_chosen && iterator_should_collect(context, range, demand))
-        begin_collecting(range, create_counted_list(context, range->estimate));
-    range->ids.has_chosen = true;
-    if (range->ids.list != NULL) {
-        if (!range->ids.has_collected && !collect(context, range)) return ANSWER_OPEN;
-        range->ids.has_collected = true;
-        if (!id_list_sort(range->ids.list, context->work)) return ANSWER_OPEN;
-        range->kind = ITERATOR_LIST;
-        return ask_list(range, id);
+    struct id_batch batch = question->batch;
+    uint64_t items[BATCH_MAX];
+    doc_columns_gather(&context->index->docs.columns, node->field, batch, items);
+    context_spend(context, 2 + batch.count / 4);
+    for (;;) {
+        if (node->kind == QUERY_RANGE) compare_items(node, items, question);
+        if (question->at == batch.count) return true;
+        uint64_t item = items[question->at];
+        bool matches = item == ITEM_IN_RECORD
+                           ? has_number_in_range(context, node, batch_id(batch, question->at))
+                           : item != ITEM_NONE &&
+                                 is_in_range(node, numeric_of_double(numeric_real_of_key(item)),
+                                             context->reader.work);
+        question->hits[question->hit_count] = (uint8_t)question->at++;
+        question->hit_count += matches;
+        if (!context_spend(context, 1)) return false;
     }
-    void *const *doc = id_trie_find(&context->index->docs.ids, id);
-    range->next = id + 1;
-    *context->work -= 3;
-    if (doc == NULL) return ANSWER_NO;
-    bool matches =
-        node->kind == QUERY_RADIUS
-            ? doc_has_point_within(*doc, node->field, node->circle, context->work)
-            : doc_has_number_between(*doc, node->field, &node->min, &node->max, context->work);
-    return matches ? ANSWER_YES : ANSWER_NO;
 }
+
+/* ---- What is asked about one id at a time ---- */
 
 static enum iterator_answer ask_vector_range(struct iterator_context *context,
                                              struct search_iterator *range, uint64_t id,
@@ -318,109 +268,85 @@ static enum iterator_answer ask_vector_range(struct iterator_context *context,
                                     MIN(vector->ef_runtime, SEARCH_GRAPH_WIDTH_MAX + 1) };
     /* The plan's estimate is one more than the number of documents. */
     double share = vector->policy == POLICY_SCAN ? 0 : (double)demand / (double)range->estimate;
-    if (!vector_scan_narrow(range->vectors, radius, share, context->work)) return ANSWER_OPEN;
+    int64_t *work = context->reader.work;
+    if (!vector_scan_narrow(range->vectors, radius, share, work)) return ANSWER_OPEN;
     range->next = vector_scan_seek(range->vectors, id);
     if (range->next > id) return ANSWER_NO;
 
     double distance;
-    range->next = id + 1;
-    if (!vector_scan_distance(range->vectors, id, &distance, context->work)) return ANSWER_NO;
+    if (!vector_scan_distance(range->vectors, id, &distance, work)) return ANSWER_NO;
     return distance <= range->node->radius ? ANSWER_YES : ANSWER_NO;
 }
 
-/* ---- A wide OR pours its terms and ranges into one list, which takes their place ---- */
-
-/* Without the list, each id that is asked for may cost a step of each child. A list may pass the
- * budget, as long as some of that is left. */
-static void choose_set(struct iterator_context *context, struct search_iterator *any,
-                       uint64_t demand)
+static bool ask_each(struct iterator_context *context, struct search_iterator *iterator,
+                     struct batch_question *question)
 {
-    uint64_t count = any->group.pourable_count, estimate = any->estimate;
-    if (count <= FEW_TERMS_MAX || estimate / 16 / count > demand) return;
-    if (context->list_bytes_left == 0 && !has_room(context, bounds_of(context, estimate))) return;
-    struct search_iterator *set = arena_alloc(&context->arena, sizeof(*set));
-    *set = (struct search_iterator){ .kind = ITERATOR_LIST, .estimate = estimate };
-    set->ids.list = create_counted_list(context, estimate);
-    any->group.set = set;
-}
-
-/* These return true when they are done. */
-static bool pour_term(struct iterator_context *context, struct search_iterator *term,
-                      struct id_list *list)
-{
-    const struct postings_cursor *cursor = &term->term.cursor;
-    if (cursor->posting.id == 0) seek(context, term, 1, 0);
-    while (cursor->posting.id <= context->snapshot->last_id) {
-        struct posting found = cursor->posting;
-        bool matches = iterator_is_in_fields(context, term->term.fields, found.place);
-        if (matches) id_list_add(list, found.id);
-        seek(context, term, found.id + matches, matches ? 0 : found.place + 1);
-        if (--*context->work <= 0) return false;
+    while (question->at < question->batch.count) {
+        uint64_t id = batch_id(question->batch, question->at);
+        if (id < iterator->next) {
+            question->at = batch_seek(context->reader.loops, question->batch, iterator->next);
+            continue;
+        }
+        enum iterator_answer answer =
+            iterator->kind == ITERATOR_PROXIMITY
+                ? proximity_ask(context, iterator, id)
+                : ask_vector_range(context, iterator, id, question->demand);
+        if (answer == ANSWER_OPEN) return false;
+        question->hits[question->hit_count] = (uint8_t)question->at++;
+        question->hit_count += answer == ANSWER_YES;
+        if (!context_spend(context, 1)) return false;
     }
     return true;
 }
 
-static bool pour(struct iterator_context *context, struct search_iterator *any)
-{
-    struct search_iterator **children = any->group.children, *set = any->group.set;
-    if (!set->ids.has_collected && !id_list_prepare(set->ids.list, context->work)) return false;
-    while (any->group.at < any->group.count) {
-        struct search_iterator *child = children[any->group.at];
-        if (child->kind == ITERATOR_RANGE && child->ids.list == NULL)
-            begin_collecting(child, set->ids.list);
-        if (!iterator_can_pour(child))
-            any->group.at++;
-        else if (child->kind == ITERATOR_TERM ? pour_term(context, child, set->ids.list)
-                                              : collect(context, child))
-            children[any->group.at] = children[--any->group.count];
-        if (--*context->work <= 0) return false;
-    }
-    set->ids.has_collected = true;
-    if (!id_list_sort(set->ids.list, context->work)) return false;
-    /* No child has been asked yet, so they are a heap in any order. */
-    children[any->group.count++] = set;
-    any->group.set = NULL;
-    return true;
-}
+/* ---- Any iterator ---- */
 
-static enum iterator_answer ask_any(struct iterator_context *context, struct search_iterator *any,
-                                    uint64_t id, uint64_t demand)
+static bool ask_by_kind(struct iterator_context *context, struct search_iterator *iterator,
+                        struct batch_question *question)
 {
-    if (!any->group.has_chosen) choose_set(context, any, demand);
-    any->group.has_chosen = true;
-    if (any->group.set != NULL && !pour(context, any)) return ANSWER_OPEN;
-    if (any->group.count > 1 || any->group.children[0]->kind != ITERATOR_LIST)
-        return ask_or(context, any, id, demand);
-    struct id_list *list = any->group.children[0]->ids.list;
-    any->kind = ITERATOR_LIST;
-    any->ids.list = list;
-    return ask_list(any, id);
-}
-
-/* The time of an iterator without a clause of its own goes to the clause around it. */
-static void note_clause(struct iterator_context *context, const struct query_node *clause)
-{
-    if (clause != NULL) probe_enter(context->probe, STAGE_MATCHING, clause);
-}
-
-enum iterator_answer iterator_ask(struct iterator_context *context,
-                                  struct search_iterator *iterator, uint64_t id, uint64_t demand)
-{
-    *context->work -= 1;
-    if (iterator->next > id) return ANSWER_NO;
-    note_clause(context, iterator->node);
     switch (iterator->kind) {
-    case ITERATOR_NONE: iterator->next = ID_END; return ANSWER_NO;
-    case ITERATOR_ALL: iterator->next = id + 1; return ANSWER_YES;
-    case ITERATOR_TERM: return ask_term(context, iterator, id);
-    case ITERATOR_PHRASE: return ask_phrase(context, iterator, id);
-    case ITERATOR_AND: return ask_and(context, iterator, id, demand);
-    case ITERATOR_OR: return ask_any(context, iterator, id, demand);
-    case ITERATOR_NOT: return ask_not(context, iterator, id, demand);
-    case ITERATOR_LIST: return ask_list(iterator, id);
-    case ITERATOR_RANGE: return ask_range(context, iterator, id, demand);
-    case ITERATOR_VECTOR_RANGE: return ask_vector_range(context, iterator, id, demand);
-    case ITERATOR_PROXIMITY: return proximity_ask(context, iterator, id);
+    case ITERATOR_NONE: iterator->next = ID_END; return true;
+    case ITERATOR_ALL:
+        hit_all(question);
+        if (iterator->is_scored) scoring_share_all(context, question);
+        return true;
+    case ITERATOR_TERM: return term_ask(context, iterator, question);
+    case ITERATOR_PHRASE: return phrase_ask(context, iterator, question);
+    case ITERATOR_AND: return ask_and(context, iterator, question);
+    case ITERATOR_OR:
+    case ITERATOR_OPTIONAL: return ask_or(context, iterator, question);
+    case ITERATOR_NOT: return ask_not(context, iterator, question);
+    case ITERATOR_LIST: return ask_list(context, iterator, question);
+    case ITERATOR_RANGE: return ask_range(context, iterator, question);
+    case ITERATOR_VECTOR_RANGE:
+    case ITERATOR_PROXIMITY: return ask_each(context, iterator, question);
     }
     ensure_unreachable();
+}
+
+bool iterator_ask(struct iterator_context *context, struct search_iterator *iterator,
+                  struct batch_question *question)
+{
+    uint64_t last = batch_last(question->batch);
+    context_spend(context, 1);
+    /* The time of an iterator without a clause of its own goes to the clause around it. */
+    if (iterator->node != NULL) probe_enter(context->probe, STAGE_MATCHING, iterator->node);
+    if (!question->is_open) {
+        question->hit_count = question->at = question->pending_at = question->pending_end = 0;
+        question->place = 0;
+        question->is_asking = false;
+        bool is_implied = iterator->is_lead && iterator->pours_exactly;
+        if (is_implied) hit_all(question);
+        if (is_implied || iterator->next > last) return true;
+        bool may_turn = iterator->kind == ITERATOR_RANGE ||
+                        (iterator->kind == ITERATOR_OR && iterator->pours_exactly);
+        if (may_turn && !turn_into_list_if_cheaper(context, iterator, question->demand))
+            return false;
+        if (iterator->is_scored) scoring_begin(context->scoring, question);
+    }
+    question->is_open = !ask_by_kind(context, iterator, question);
+    if (question->is_open) return false;
+    iterator->next = MAX(iterator->next, last + 1);
+    if (iterator->is_scored) scoring_end(context->scoring, iterator, question);
+    return true;
 }

@@ -1,14 +1,15 @@
-/* Iterators: a query as a tree that is asked for one document after the other, by rising ids.
+/* Iterators: a query as a tree that is asked for one batch of ids after the other, by rising ids.
  *
- * There is one operation: whether an id matches. Each answer also leaves a lower bound of the next
- * match, by which parents skip. Any question may be left open when the work is used up, and is then
- * asked again with the same id. plan.h builds the tree. */
+ * There is one operation: which ids of a batch match, and with which share of their score. Each
+ * answer also leaves a lower bound of the next match, by which parents skip. Any question may be
+ * left open when the work is used up, and is then asked again. plan.h builds the tree, and
+ * candidates.h finds the batches. */
 #ifndef EIR_SEARCH_INDEX_ITERATOR_H
 #define EIR_SEARCH_INDEX_ITERATOR_H
 
-#include "base/arena.h"
 #include "search/index/id_list.h"
 #include "search/index/index_inside.h"
+#include "search/index/postings_cursor.h"
 
 enum iterator_kind {
     ITERATOR_NONE,
@@ -17,103 +18,147 @@ enum iterator_kind {
     ITERATOR_PHRASE,
     ITERATOR_AND,
     ITERATOR_OR,
+    ITERATOR_OPTIONAL, /* an OR that also matches where its one child does not */
     ITERATOR_NOT,
-    ITERATOR_LIST,  /* sorted ids: those of INKEYS, of a narrow range, or of a wide OR */
-    ITERATOR_RANGE, /* also a circle. It reads each document, unless it turns into a list */
+    ITERATOR_LIST,  /* sorted ids: those of INKEYS, of a range, or of a wide OR */
+    ITERATOR_RANGE, /* also a circle. It reads a column, unless it turns into a list */
     ITERATOR_VECTOR_RANGE,
     ITERATOR_PROXIMITY, /* the last child of an AND with a slop or an order (proximity.h) */
 };
 
 struct search_iterator {
     enum iterator_kind kind;
-    bool is_planned;               /* it has all its children */
-    uint64_t next;                 /* no id below this matches, of those not yet asked for */
-    uint64_t estimate;             /* at least the number of its matches */
+    bool is_planned; /* it has all its children */
+    bool is_scored;  /* its answers have shares. Otherwise each match has `share` */
+    bool is_lead;    /* it has proposed the ids that are asked for */
+    /* Its matches can be poured into a list (pour.h): exactly those, or those and others. */
+    bool pours_exactly, pours;
+    bool has_chosen;   /* whether it turns into a list */
+    uint64_t next;     /* no id below this matches, of those not yet asked for */
+    uint64_t estimate; /* at least the number of its matches */
+    double share;
     const struct query_node *node; /* borrowed */
+    struct id_list *list;          /* that it is, or is turning into */
+    struct word_score *word;       /* of a scored word or tag and of its terms; otherwise NULL */
     union {
         struct {
             struct postings_cursor cursor;
             const struct text_fields *fields; /* borrowed; NULL for a tag */
+            bool takes_all_fields;
+            /* Whether it has a share of its own, and one in its word's stem. */
+            bool is_own, is_in_stem;
+            double idf;                       /* NaN until it is needed */
+            struct term_positions *positions; /* for the distance of words, or NULL */
         } term;
         struct {
             /* Those of an AND begin with the rarest, and those of an OR are a heap by `next`. */
             struct search_iterator **children;
             uint32_t count, capacity;
-            uint32_t at;         /* the child that an open question has reached */
+            uint32_t first; /* the child that an AND asks first */
+            uint32_t poured_count;
+            uint32_t leaf_count; /* of the terms and ranges below an OR that pours exactly */
+            uint32_t at;         /* the child that an open question about one id has reached */
             uint32_t first_word; /* where the open child's terms begin among the plan's words */
-            uint64_t bound;      /* AND: the highest `next` so far. A phrase: its first position */
+            uint64_t position;   /* the first one of a phrase */
             /* While it is planned: what comes next, and the child that is not complete yet. */
             const struct query_node *next_node;
             const struct search_term *last_term;
             struct search_iterator *open_child;
             union {
                 struct search_iterator *proximity; /* of an AND that is being planned, or NULL */
+                struct search_iterator *pourables; /* of such an OR: the OR of those children */
                 struct proximity_window *window;   /* of an ITERATOR_PROXIMITY */
                 struct stop_word_count *stops;     /* of one of its operands, or NULL */
-                bool lacks_word;                   /* of a phrase that is being planned */
-                uint64_t field;                    /* of a planned phrase's first word */
                 bool has_stem;                     /* of a word: its stem's terms are added */
+                struct {
+                    bool lacks_word;
+                    unsigned field;      /* of its first word */
+                    uint32_t rare_at[2]; /* its rarest word, and the next */
+                } phrase;
             };
-            /* Of an OR: whether it has been asked, and the list that is being filled, or NULL. */
-            bool has_chosen;
-            uint32_t pourable_count; /* of its children */
-            struct search_iterator *set;
         } group;
-        struct {
-            struct id_list *list;  /* NULL: a range reads documents */
-            struct tree_pair last; /* that a range has collected */
-            uint32_t area;         /* of a circle, in which `last` lies */
-            bool has_chosen, has_collected;
-        } ids;
         struct vector_scan *vectors; /* borrowed */
     };
 };
 
-/* Whether a wide OR can put the ids of this child into its one list. */
-static inline bool iterator_can_pour(const struct search_iterator *child)
-{
-    return child->kind == ITERATOR_TERM || child->kind == ITERATOR_RANGE;
-}
+/* One batch that is put to an iterator, and the answer. The iterator keeps its progress here. */
+struct batch_question {
+    struct id_batch batch;
+    uint64_t demand; /* estimates how many ids will be asked for in all */
+
+    /* The places of the matches, and their shares. The answer for an id that the snapshot does not
+     * see means nothing. */
+    uint32_t hit_count;
+    uint8_t hits[BATCH_MAX + 1];
+    double shares[BATCH_MAX];
+    uint32_t found_count; /* of an OR: the children that have had a match */
+
+    bool is_open, is_asking; /* the second, while `inner` is open */
+    uint32_t at;             /* the next child, or the next place in the batch */
+    uint32_t pending_at, pending_end;
+    size_t position_count; /* of the distance's positions, before this iterator's */
+    uint64_t place;        /* in the document at `at` */
+    bool marks[BATCH_MAX];
+    uint32_t offsets[BATCH_ROOM];
+    struct batch_question *inner; /* for its children; NULL until one is asked */
+};
+
+/* How far a term or a range has been poured. */
+struct pour_progress {
+    bool has_begun;
+    struct postings_cursor cursor;
+    struct posting from;
+    struct tree_pair last; /* that a range has added */
+    uint32_t area;         /* of a circle, in which `last` lies */
+};
 
 /* What the iterators of one query share. */
 struct iterator_context {
     const struct search_index *index;    /* borrowed */
     const struct doc_snapshot *snapshot; /* borrowed */
-    struct arena arena;                  /* it owns the iterators */
-    uint64_t first_id;                   /* no document has a lower one */
+    struct postings_reader reader;       /* its arena owns the iterators and the questions */
     size_t list_bytes_left;              /* for the lists of ranges and wide ORs */
-    int64_t *work;                       /* borrowed for one step */
     struct query_probe *probe;           /* borrowed; NULL unless the query is profiled */
+    struct scoring *scoring;             /* borrowed; NULL unless the iterators are scored */
+    struct pour_progress pour;           /* one is poured at a time */
 };
 
+static inline void *context_alloc(struct iterator_context *context, size_t size)
+{
+    return arena_alloc(&context->reader.arena, size);
+}
+
+/* Subtracts from the work of this step. False: that is used up. */
+static inline bool context_spend(struct iterator_context *context, int64_t work)
+{
+    return (*context->reader.work -= work) > 0;
+}
+
 /* With NULL for `fields`, every place is. */
-static inline bool iterator_is_in_fields(const struct iterator_context *context,
-                                         const struct text_fields *fields, uint64_t place)
+static inline bool iterator_is_in_fields(const struct text_fields *fields, uint64_t place)
 {
-    uint64_t field = index_field_of(context->index, place);
-    return fields == NULL || fields->bits[field / 64] >> field % 64 & 1;
+    return fields == NULL || text_fields_have(fields, place_field(place));
 }
 
-/* Reading a document costs a cache miss, which is needless while all that have an id are alive. */
-static inline bool iterator_sees(const struct iterator_context *context, uint64_t id)
+/* Makes `*question` a new one about the batch, which it borrows. It is allocated if it is NULL. */
+static inline void question_begin(struct iterator_context *context,
+                                  struct batch_question **question, struct id_batch batch,
+                                  uint64_t demand)
 {
-    const struct doc_table *docs = &context->index->docs;
-    void *const *doc = id_trie_find(&docs->ids, id);
-    if (doc == NULL || docs->tombstone_count + docs->dropped_count == 0) return doc != NULL;
-    *context->work -= 4;
-    return doc_table_sees(docs, context->snapshot, *doc);
+    if (*question == NULL) {
+        *question = context_alloc(context, sizeof(**question));
+        (*question)->inner = NULL;
+    }
+    (*question)->batch = batch;
+    (*question)->demand = demand;
+    (*question)->is_open = false;
 }
 
-struct id_list *iterator_create_list(struct iterator_context *context, size_t capacity);
-/* Whether a range would collect its ids if it were asked for `demand` documents. */
-bool iterator_should_collect(const struct iterator_context *context,
-                             const struct search_iterator *range, uint64_t demand);
+/* False: the work is used up, and the question is open. */
+bool iterator_ask(struct iterator_context *context, struct search_iterator *iterator,
+                  struct batch_question *question);
 
+/* For what is asked about one id at a time. */
 enum iterator_answer { ANSWER_NO, ANSWER_YES, ANSWER_OPEN };
-
-/* `demand` estimates how many ids will be asked for. The answer for an id that the snapshot does
- * not see means nothing. */
-enum iterator_answer iterator_ask(struct iterator_context *context,
-                                  struct search_iterator *iterator, uint64_t id, uint64_t demand);
 
 #endif

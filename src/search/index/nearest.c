@@ -38,7 +38,7 @@ static void choose_first_width(struct nearest *nearest, const struct nearest_que
 {
     const struct search_plan *plan = query->plan;
     const struct doc_table *docs = &plan->context.index->docs;
-    double doc_count = (double)MAX(table_count(docs->by_key) + docs->tombstone_count, (size_t)1);
+    double doc_count = (double)MAX(doc_table_id_count(docs), (uint64_t)1);
     nearest->share = plan_matches_all(plan) ? 1 : MIN((double)plan->root->estimate / doc_count, 1);
     double share = MIN(nearest->share * vector_scan_live_share(query->vectors), 1);
     double wanted = (double)query->wanted_count;
@@ -90,30 +90,44 @@ static bool name_candidates(struct nearest *nearest, const struct nearest_query 
     return true;
 }
 
-static enum iterator_answer ask_plan(struct nearest *nearest, struct search_plan *plan, uint64_t id)
+/* A document may be several candidates, which follow each other. */
+static void begin_question(struct nearest *nearest, struct iterator_context *context)
 {
-    enum iterator_answer answer = ANSWER_YES;
-    if (!nearest->has_passed_root)
-        answer = iterator_ask(&plan->context, plan->root, id, nearest->candidate_count);
-    if (answer != ANSWER_YES || plan->filter == NULL) return answer;
-    answer = iterator_ask(&plan->context, plan->filter, id, 0);
-    nearest->has_passed_root = answer == ANSWER_OPEN;
-    return answer;
+    if (nearest->offsets == NULL)
+        nearest->offsets = context_alloc(context, BATCH_ROOM * sizeof(*nearest->offsets));
+    struct id_batch batch = { nearest->candidates[nearest->at].id, nearest->offsets };
+    for (size_t i = nearest->at; i < nearest->candidate_count && batch.count < BATCH_MAX; i++) {
+        uint64_t offset = nearest->candidates[i].id - batch.base;
+        if (offset >= BATCH_SPAN) break;
+        if (batch.count == 0 || batch.offsets[batch.count - 1] < offset)
+            batch.offsets[batch.count++] = (uint32_t)offset;
+    }
+    question_begin(context, &nearest->question, batch, nearest->candidate_count);
+}
+
+static void take_answer(struct nearest *nearest)
+{
+    const struct batch_question *answer = nearest->question;
+    for (uint32_t hit = 0; nearest->at < nearest->candidate_count; nearest->at++) {
+        struct near_match candidate = nearest->candidates[nearest->at];
+        if (candidate.id > batch_last(answer->batch)) return;
+        while (hit < answer->hit_count && batch_id(answer->batch, answer->hits[hit]) < candidate.id)
+            hit++;
+        nearest->matches[candidate.rank] =
+            hit < answer->hit_count && batch_id(answer->batch, answer->hits[hit]) == candidate.id;
+    }
 }
 
 static bool filter_candidates(struct nearest *nearest, const struct nearest_query *query,
                               int64_t *work)
 {
+    struct iterator_context *context = &query->plan->context;
     while (nearest->at < nearest->candidate_count) {
-        const struct near_match *candidate = &nearest->candidates[nearest->at];
-        if (nearest->at > 0 && candidate[-1].id == candidate->id) {
-            nearest->matches[candidate->rank] = nearest->matches[candidate[-1].rank];
-        } else {
-            enum iterator_answer answer = ask_plan(nearest, query->plan, candidate->id);
-            if (answer == ANSWER_OPEN) return false;
-            nearest->matches[candidate->rank] = answer == ANSWER_YES;
-        }
-        nearest->at++;
+        if (!nearest->is_asking) begin_question(nearest, context);
+        nearest->is_asking = !iterator_ask(context, query->plan->root, nearest->question);
+        if (nearest->is_asking) return false;
+        take_answer(nearest);
+        *work -= nearest->question->batch.count / 4;
         if (*work <= 0) return false;
     }
     return true;
@@ -138,13 +152,13 @@ static void measure(struct nearest *nearest, const struct nearest_query *query, 
 {
     const struct iterator_context *context = &query->plan->context;
     struct vector_hit hit = { .id = vector_scan_candidate_id(query->vectors, rank, work) };
-    void *const *cell = hit.id == 0 ? NULL : id_trie_find(&context->index->docs.ids, hit.id);
-    if (cell == NULL) return;
-    __builtin_prefetch(*cell);
+    const struct search_doc *doc = doc_table_doc(&context->index->docs, context->snapshot, hit.id);
+    if (doc == NULL) return;
+    __builtin_prefetch(doc);
     if (!vector_scan_distance(query->vectors, hit.id, &hit.distance, work)) return;
     *work -= 15;
-    if (doc_table_sees(&context->index->docs, context->snapshot, *cell) &&
-        scope_has(query->scope, *cell))
+    if (doc_table_sees(&context->index->docs, context->snapshot, doc) &&
+        doc_filter_admits(query->filter, doc))
         keep_hit(nearest, hit, query->wanted_count);
 }
 

@@ -30,13 +30,15 @@ struct nearest {
     struct near_match *candidates; /* owned: by rising ids; only with a filter */
     bool *matches;                 /* owned: by rank; only with a filter */
     size_t candidate_count;
-    bool has_passed_root; /* the plan's filter has left its answer open */
+    struct batch_question *question; /* in the plan's arena */
+    uint32_t *offsets;               /* there too; of its batch */
+    bool is_asking;
 };
 
 struct nearest_query {
     struct search_plan *plan; /* it is complete, and has not been asked yet */
     struct vector_scan *vectors;
-    const struct search_scope *scope;
+    struct doc_filter filter;
     size_t wanted_count;
 };
 
@@ -49,18 +51,5 @@ enum nearest_state {
 enum nearest_state nearest_step(struct nearest *nearest, const struct nearest_query *query,
                                 int64_t *work);
 void nearest_fini(struct nearest *nearest); /* it is new again */
-
-/* Whether the document has not expired, and is in a slot that counts. */
-static inline bool scope_has(const struct search_scope *scope, const struct search_doc *doc)
-{
-    return doc->expiry_ms >= scope->wall_ms &&
-           (scope->slots == NULL || scope->slots[doc->slot / 8] >> doc->slot % 8 & 1);
-}
-
-/* Whether the plan lets every document through. */
-static inline bool plan_matches_all(const struct search_plan *plan)
-{
-    return plan->root->kind == ITERATOR_ALL && plan->filter == NULL;
-}
 
 #endif

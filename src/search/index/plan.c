@@ -3,6 +3,7 @@
 #include "search/index/plan.h"
 
 #include "base/ensure.h"
+#include "search/index/pour.h"
 #include "search/index/proximity.h"
 #include "search/index/stop_word_count.h"
 #include "search/query/term_match.h"
@@ -10,26 +11,28 @@
 /* An AND keeps this many of its rarest operands in order. The rest are seldom reached. */
 #define SORTED_OPERANDS_MAX 8
 /* The lists of all ranges may take two bytes for each document, which is 16 bitmaps while the ids
- * are dense. Further ranges read documents. */
+ * are dense. Further ranges read their columns. */
 #define LIST_BYTES_PER_DOC 2
 #define LIST_BYTES_MIN     (64 * KIB)
-/* A term whose first documents are all dead counts as alive after so many, to keep steps short. */
-#define DEAD_DOCS_LOOKED_AT 64
+
+static_assert(SEARCH_NODES_MAX <= UINT16_MAX + 1, "an operand's number takes 16 bits");
 
 static uint64_t doc_count(const struct search_plan *plan)
 {
-    const struct doc_table *docs = &plan->context.index->docs;
-    return table_count(docs->by_key) + docs->tombstone_count;
+    return doc_table_id_count(&plan->context.index->docs);
 }
 
 static struct search_iterator *create(struct search_plan *plan, enum iterator_kind kind,
                                       const struct query_node *node)
 {
-    struct search_iterator *iterator = arena_alloc(&plan->context.arena, sizeof(*iterator));
+    struct search_iterator *iterator = context_alloc(&plan->context, sizeof(*iterator));
     memset(iterator, 0, sizeof(*iterator));
     iterator->kind = kind;
     iterator->node = node;
-    *plan->context.work -= 3;
+    /* An OR keeps these until it gets a child that lacks them. */
+    iterator->pours = iterator->pours_exactly = kind == ITERATOR_TERM || kind == ITERATOR_RANGE ||
+                                                kind == ITERATOR_LIST || kind == ITERATOR_OR;
+    *plan->context.reader.work -= 3;
     return iterator;
 }
 
@@ -40,16 +43,19 @@ static void add_child(struct search_plan *plan, struct search_iterator *group,
     if (at == group->group.capacity) {
         group->group.capacity = MAX(4, 2 * at);
         size_t size = sizeof(struct search_iterator *);
-        void *grown = arena_alloc(&plan->context.arena, group->group.capacity * size);
+        void *grown = context_alloc(&plan->context, group->group.capacity * size);
         if (at > 0) memcpy(grown, group->group.children, at * size);
         group->group.children = grown;
     }
     struct search_iterator **children = group->group.children;
-    group->group.pourable_count += iterator_can_pour(child);
-    if (group->kind == ITERATOR_OR)
+    if (group->kind == ITERATOR_OR) {
         group->estimate += child->estimate;
-    else
+        group->pours &= child->pours;
+        group->pours_exactly &= child->pours_exactly;
+        group->group.leaf_count += child->kind == ITERATOR_OR ? child->group.leaf_count : 1;
+    } else {
         group->estimate = at == 0 ? child->estimate : MIN(group->estimate, child->estimate);
+    }
     while (group->kind == ITERATOR_AND && at > 0) {
         uint32_t before = MIN(at, SORTED_OPERANDS_MAX) - 1;
         if (children[before]->estimate <= child->estimate) break;
@@ -57,6 +63,7 @@ static void add_child(struct search_plan *plan, struct search_iterator *group,
         at = before;
     }
     children[at] = child;
+    if (group->kind == ITERATOR_AND) group->pours = children[0]->pours;
 }
 
 /* ---- Words and tags: each is an OR of the terms that it stands for ---- */
@@ -83,14 +90,49 @@ static bool counts_for_slop(const struct search_plan *plan, const struct search_
     return group->group.next_node == NULL && plan->words.group.count == group->group.first_word;
 }
 
+static bool has_all_fields(const struct search_index *index, const struct text_fields *fields)
+{
+    uint64_t others = 0;
+    for (size_t i = 0; i < COUNT_OF(fields->bits); i++)
+        others |= index->text_fields.bits[i] & ~fields->bits[i];
+    return others == 0;
+}
+
+/* A word may be sought for itself and be in its stem too. Beside an affix or a fuzzy term, the
+ * words of the stem count as further expansions. */
+static void score_term(struct search_plan *plan, struct word_score *word,
+                       struct search_iterator *term)
+{
+    const struct postings *postings = term->term.cursor.postings;
+    struct bytes text = term_text(term_of_postings(postings));
+    bool is_text = bytes_equal(text, term->node->text);
+    term->is_scored = true;
+    term->pours_exactly = false;
+    term->word = word;
+    term->term.idf = NAN;
+    term->term.is_own = !word->has_stem || is_text || bytes_equal(text, term->node->stem);
+    term->term.is_in_stem = !term->term.is_own || (is_text && word->is_in_own_stem);
+    if (!term->term.is_in_stem) return;
+    size_t at = word->stem.count++;
+    if ((at & (at - 1)) == 0) {
+        void *grown = context_alloc(&plan->context, MAX(2 * at, 1) * sizeof(void *));
+        if (at > 0) memcpy(grown, (const void *)word->stem.lists, at * sizeof(void *));
+        word->stem.lists = (const struct postings **)grown;
+    }
+    word->stem.lists[at] = postings;
+}
+
 static void add_term(struct search_plan *plan, struct search_iterator *group,
                      const struct search_term *term, const struct text_fields *fields)
 {
     struct search_iterator *child = create(plan, ITERATOR_TERM, group->node);
-    child->estimate = term->postings.count;
+    child->estimate = term->postings.doc_count;
     child->term.cursor.postings = &term->postings;
     bool is_word = group->node->kind == QUERY_WORD || group->node->kind == QUERY_PHRASE;
     child->term.fields = is_word ? fields : NULL;
+    child->term.takes_all_fields =
+        child->term.fields == NULL || has_all_fields(plan->context.index, fields);
+    if (group->word != NULL) score_term(plan, group->word, child);
     add_child(plan, group, child);
     if (plan->open_proximity_count > 0 && is_word && counts_for_slop(plan, group, term))
         add_child(plan, &plan->words, child);
@@ -101,7 +143,7 @@ static const struct search_term *find_term(struct search_plan *plan,
                                            const struct search_dictionary *dictionary,
                                            struct bytes text)
 {
-    *plan->context.work -= 15 + (int64_t)text.size / 16;
+    *plan->context.reader.work -= 15 + (int64_t)text.size / 16;
     return dictionary_find(dictionary, dictionary_hash(dictionary, text), text);
 }
 
@@ -117,7 +159,7 @@ static bool add_exact(struct search_plan *plan, struct search_iterator *group, s
 static const struct text_fields *stemmed_fields(struct search_plan *plan,
                                                 const struct query_node *node)
 {
-    struct text_fields *fields = arena_alloc(&plan->context.arena, sizeof(*fields));
+    struct text_fields *fields = context_alloc(&plan->context, sizeof(*fields));
     for (size_t i = 0; i < COUNT_OF(fields->bits); i++)
         fields->bits[i] = node->text_fields.bits[i] & plan->context.index->stemmed_fields.bits[i];
     return fields;
@@ -126,26 +168,25 @@ static const struct text_fields *stemmed_fields(struct search_plan *plan,
 static bool is_expansion(const struct search_plan *plan, const struct query_node *node,
                          struct bytes text)
 {
-    if (node->kind != QUERY_WORD) return term_matches(node, text, plan->context.work);
+    if (node->kind != QUERY_WORD) return term_matches(node, text, plan->context.reader.work);
     return !index_is_marked(text) && term_matches_word(plan->context.index->definition->language,
-                                                       node, text, plan->context.work);
+                                                       node, text, plan->context.reader.work);
 }
 
 /* A term stays in its dictionary until a sweep finds it dead, which may be never. It must not count
- * towards the limit on expansions meanwhile. */
+ * towards the limit on expansions meanwhile. Only its first block is read, to keep steps short. */
 static bool may_have_docs(struct search_plan *plan, const struct search_term *term)
 {
     struct iterator_context *context = &plan->context;
-    const struct doc_table *docs = &context->index->docs;
-    if (docs->dead_record_count + docs->tombstone_count + docs->dropped_count == 0) return true;
-    struct postings_cursor cursor = { .postings = &term->postings };
-    for (unsigned i = 0; i < DEAD_DOCS_LOOKED_AT; i++) {
-        postings_seek(&cursor, (struct posting){ .id = cursor.posting.id + 1 },
-                      context->index->version, context->work);
-        if (cursor.posting.id > context->snapshot->last_id) return false;
-        if (iterator_sees(context, cursor.posting.id)) return true;
-    }
-    return true;
+    if (context->snapshot->sees_all || term->postings.doc_count > BATCH_MAX) return true;
+    postings_cursor_reuse(&context->pour.cursor, &term->postings);
+    struct id_batch docs = postings_docs_from(&context->pour.cursor, 1, &context->reader);
+    bool has_more = docs.count < term->postings.doc_count;
+    docs.count = batch_seek(context->reader.loops, docs, context->snapshot->last_id + 1);
+    uint8_t places[BATCH_MAX];
+    return has_more ||
+           doc_table_keep_seen(&context->index->docs, context->snapshot, (struct doc_filter){ 0 },
+                               docs, places, context->reader.work) > 0;
 }
 
 /* Whether the node finds this word without its stem. */
@@ -168,14 +209,16 @@ static enum plan_state add_words_of_stem(struct search_plan *plan, struct search
         const struct search_term *term = group->group.last_term;
         last.pointer = term == NULL ? &before_all : (void *)(uintptr_t)term;
         struct pair_run run = pair_tree_after(&index->stems, term_compare, last);
-        *plan->context.work -= 20;
+        *plan->context.reader.work -= 20;
         if (run.count == 0 || run.pairs[0].key != last.key) return PLAN_DONE;
         term = group->group.last_term = run.pairs[0].pointer;
-        if (!is_own_word(plan, node, term_text(term)) && may_have_docs(plan, term)) {
+        if (is_own_word(plan, node, term_text(term))) {
+            if (group->word != NULL) group->word->is_in_own_stem = group->word->has_stem;
+        } else if (may_have_docs(plan, term)) {
             if (++plan->expansion_count > SEARCH_EXPANSIONS_MAX) return PLAN_TOO_MANY_EXPANSIONS;
             add_term(plan, group, term, fields);
         }
-        if (*plan->context.work <= 0) return PLAN_MORE;
+        if (*plan->context.reader.work <= 0) return PLAN_MORE;
     }
 }
 
@@ -184,7 +227,7 @@ static void add_stem(struct search_plan *plan, struct search_iterator *group)
 {
     const struct search_dictionary *words = &plan->context.index->words;
     const struct query_node *node = group->node;
-    char *text = arena_alloc(&plan->context.arena, 1 + node->stem.size);
+    char *text = context_alloc(&plan->context, 1 + node->stem.size);
     text[0] = MARK_STEM;
     memcpy(text + 1, node->stem.data, node->stem.size);
     const struct search_term *term = find_term(plan, words, bytes_of(text, 1 + node->stem.size));
@@ -205,19 +248,19 @@ static enum plan_state add_expansions(struct search_plan *plan, struct search_it
         struct pair_run run = term != NULL      ? dictionary_after(dictionary, term)
                               : prefix.size > 0 ? dictionary_from(dictionary, prefix)
                                                 : pair_tree_first(&dictionary->order);
-        *plan->context.work -= 15 + (int64_t)prefix.size / 16;
+        *plan->context.reader.work -= 15 + (int64_t)prefix.size / 16;
         if (run.count == 0) return PLAN_DONE;
         for (size_t i = 0; i < run.count; i++) {
             if (i + 4 < run.count) __builtin_prefetch(run.pairs[i + 4].pointer);
             term = group->group.last_term = run.pairs[i].pointer;
-            *plan->context.work -= 4;
+            *plan->context.reader.work -= 4;
             if (!bytes_starts_with(term_text(term), prefix)) return PLAN_DONE;
             if (is_expansion(plan, node, term_text(term)) && may_have_docs(plan, term)) {
                 if (++plan->expansion_count > SEARCH_EXPANSIONS_MAX)
                     return PLAN_TOO_MANY_EXPANSIONS;
                 add_term(plan, group, term, &node->text_fields);
             }
-            if (*plan->context.work <= 0) return PLAN_MORE;
+            if (*plan->context.reader.work <= 0) return PLAN_MORE;
         }
     }
 }
@@ -240,15 +283,30 @@ static enum plan_state add_terms(struct search_plan *plan, struct search_iterato
     return PLAN_DONE;
 }
 
+static void note_last_word(struct search_iterator *phrase)
+{
+    struct search_iterator **words = phrase->group.children;
+    uint32_t *rare_at = phrase->group.phrase.rare_at, last = phrase->group.count - 1;
+    if (words[last]->estimate < words[rare_at[0]]->estimate) {
+        rare_at[1] = rare_at[0];
+        rare_at[0] = last;
+    } else if (last == 1 || words[last]->estimate < words[rare_at[1]]->estimate) {
+        rare_at[1] = last;
+    }
+}
+
 static enum plan_state add_phrase_words(struct search_plan *plan, struct search_iterator *phrase)
 {
     for (const struct query_node *word; (word = phrase->group.next_node) != NULL;) {
         phrase->group.next_node = word->next;
-        if (word->kind != QUERY_WORD || !add_exact(plan, phrase, word->text))
-            phrase->group.lacks_word = true;
-        if (*plan->context.work <= 0) return PLAN_MORE;
+        if (word->kind == QUERY_WORD && add_exact(plan, phrase, word->text))
+            note_last_word(phrase);
+        else
+            phrase->group.phrase.lacks_word = true;
+        if (*plan->context.reader.work <= 0) return PLAN_MORE;
     }
-    if (phrase->group.lacks_word) phrase->group.count = 0;
+    if (phrase->group.phrase.lacks_word) phrase->group.count = 0;
+    phrase->pours = true;
     return PLAN_DONE;
 }
 
@@ -257,7 +315,7 @@ static enum plan_state add_phrase_words(struct search_plan *plan, struct search_
 static void begin_proximity(struct search_plan *plan, struct search_iterator *all)
 {
     struct search_iterator *proximity = create(plan, ITERATOR_PROXIMITY, all->node);
-    proximity->group.window = arena_alloc(&plan->context.arena, sizeof(*proximity->group.window));
+    proximity->group.window = context_alloc(&plan->context, sizeof(*proximity->group.window));
     *proximity->group.window = (struct proximity_window){ 0 };
     all->group.proximity = proximity;
     plan->open_proximity_count++;
@@ -279,7 +337,7 @@ static enum plan_state add_proximity_operand(struct search_plan *plan, struct se
         struct search_iterator *term = create(plan, ITERATOR_TERM, NULL);
         *term = *plan->words.group.children[all->group.first_word++];
         add_child(plan, proximity->group.open_child, term);
-        if (*plan->context.work <= 0) return PLAN_MORE;
+        if (*plan->context.reader.work <= 0) return PLAN_MORE;
     }
     proximity->group.open_child = NULL;
     return PLAN_DONE;
@@ -300,7 +358,7 @@ static void add_misfits_of_field(struct search_plan *plan, struct search_iterato
     struct bytes text = index_misfit_term(field, room);
     const struct search_term *term =
         dictionary_find(&index->words, dictionary_hash(&index->words, text), text);
-    *plan->context.work -= 15;
+    *plan->context.reader.work -= 15;
     if (term == NULL) return;
     plan->expansion_count++;
     add_term(plan, any, term, NULL);
@@ -310,7 +368,7 @@ static void add_misfits_of_words(struct search_plan *plan, struct search_iterato
                                  const struct text_fields *wanted)
 {
     const struct search_index *index = plan->context.index;
-    *plan->context.work -= (int64_t)index->field_count / 4;
+    *plan->context.reader.work -= (int64_t)index->field_count / 4;
     for (size_t i = 0; i < index->field_count; i++) {
         const struct search_field *field = &index->definition->fields[i];
         if (field->type != FIELD_TEXT || (field->flags & FIELD_NOINDEX)) continue;
@@ -356,7 +414,7 @@ static struct search_iterator *admit_misfits_near(struct search_plan *plan,
     struct text_fields fields = { 0 };
     for (uint32_t i = 0; i < proximity->group.count; i++) {
         const struct search_iterator *operand = proximity->group.children[i];
-        *plan->context.work -= 1 + operand->group.count / 4;
+        *plan->context.reader.work -= 1 + operand->group.count / 4;
         for (uint32_t j = 0; j < operand->group.count; j++)
             for (size_t k = 0; k < COUNT_OF(fields.bits); k++)
                 fields.bits[k] |= operand->group.children[j]->term.fields->bits[k];
@@ -374,7 +432,7 @@ static uint64_t count_between(struct search_plan *plan, uint32_t field, struct n
 {
     if (numeric_compare(min, max) > 0) return 0;
     const struct pair_tree *numbers = &plan->context.index->fields[field].numbers;
-    *plan->context.work -= 60;
+    *plan->context.reader.work -= 60;
     return pair_tree_rank(numbers, index_number_pair(numeric_just_above(max), 0)) -
            pair_tree_rank(numbers, index_number_pair(min, 0));
 }
@@ -399,7 +457,47 @@ static struct vector_scan *find_vector_scan(const struct search_plan *plan,
     return found->scan;
 }
 
-static struct search_iterator *begin_node(struct search_plan *plan, const struct query_node *node)
+const struct postings *plan_find_whole_word(struct search_plan *plan, const struct query_node *node)
+{
+    if (node->kind != QUERY_WORD || node->match == MATCH_EXACT) return NULL;
+    const struct search_term *term = find_term(plan, &plan->context.index->words, node->text);
+    return term != NULL ? &term->postings : NULL;
+}
+
+static struct word_score *create_word_score(struct search_plan *plan, const struct query_node *node)
+{
+    const struct search_index *index = plan->context.index;
+    bool are_all_stemmed = has_all_fields(index, &index->stemmed_fields);
+    struct word_score *word = context_alloc(&plan->context, sizeof(*word));
+    *word = (struct word_score){
+        .whole_word = plan_find_whole_word(plan, node),
+        .whole_word_idf = NAN,
+        .stem_idf = NAN,
+        .stem = { .fields = are_all_stemmed ? NULL : &index->stemmed_fields, .node = node },
+        .has_stem = node->match == MATCH_EXACT && node->stem.size > 0,
+        .operand = (uint16_t)plan->operand,
+    };
+    return word;
+}
+
+/* Scores need every clause that matches. So an optional clause is asked after all, and a phrase is
+ * the AND of its positions and its words. */
+static void make_scored(struct search_plan *plan, struct search_iterator *iterator)
+{
+    const struct query_node *node = iterator->node;
+    bool is_word = node->kind == QUERY_WORD || node->kind == QUERY_TAG;
+    bool is_group = node->first_child != NULL && node->kind != QUERY_NOT;
+    iterator->is_scored =
+        is_word || is_group || (node->kind == QUERY_ALL && !plan->request->has_knn);
+    if (!iterator->is_scored) return;
+    iterator->pours_exactly = false;
+    if (is_word) iterator->word = create_word_score(plan, node);
+    if (node->kind == QUERY_OPTIONAL) iterator->kind = ITERATOR_OPTIONAL;
+    if (node->kind == QUERY_PHRASE) iterator->kind = ITERATOR_AND;
+}
+
+static struct search_iterator *begin_node(struct search_plan *plan, const struct query_node *node,
+                                          bool is_scored)
 {
     static const enum iterator_kind kinds[] = {
         [QUERY_ALL] = ITERATOR_ALL,      [QUERY_NONE] = ITERATOR_NONE,
@@ -413,6 +511,7 @@ static struct search_iterator *begin_node(struct search_plan *plan, const struct
     probe_enter(plan->context.probe, STAGE_PLANNING, node);
     struct search_iterator *iterator = create(plan, kinds[node->kind], node);
     iterator->is_planned = true;
+    if (is_scored) make_scored(plan, iterator);
     if (iterator->kind == ITERATOR_ALL) {
         iterator->estimate = doc_count(plan);
     } else if (iterator->kind == ITERATOR_RANGE) {
@@ -422,7 +521,9 @@ static struct search_iterator *begin_node(struct search_plan *plan, const struct
         /* A distance costs the most, so an AND should ask for it last. */
         iterator->estimate = doc_count(plan) + 1;
         iterator->vectors = find_vector_scan(plan, &node->vector);
-    } else if (node->kind != QUERY_NONE) {
+    } else if (node->kind == QUERY_NONE) {
+        iterator->pours = iterator->pours_exactly = true;
+    } else {
         iterator->is_planned = false;
         iterator->group.next_node = node->first_child;
         iterator->group.first_word = plan->words.group.count;
@@ -447,51 +548,100 @@ static void end_proximity(struct search_plan *plan, struct search_iterator *all,
     if (--plan->open_proximity_count == 0) plan->words.group.count = 0;
 }
 
-static enum plan_state add_operands(struct search_plan *plan, struct search_iterator *group,
-                                    bool is_negated)
+/* The children of an OR that can be poured together get an OR of their own. */
+static void add_operand(struct search_plan *plan, struct search_iterator *group,
+                        struct search_iterator *child)
 {
-    is_negated ^= group->kind == ITERATOR_NOT;
-    for (const struct query_node *node; (node = group->group.next_node) != NULL;) {
-        if (group->group.open_child == NULL) {
-            group->group.first_word = plan->words.group.count;
-            group->group.open_child = begin_node(plan, node);
-        }
-        enum plan_state state = complete(plan, &group->group.open_child, is_negated);
-        if (state == PLAN_DONE && group->group.proximity != NULL)
-            state = add_proximity_operand(plan, group);
-        if (state != PLAN_DONE) return state;
-        if (group->kind == ITERATOR_NOT) plan->words.group.count = group->group.first_word;
-        if (is_negated && plan->context.index->has_misfits)
-            group->group.open_child = admit_misfits(plan, group, group->group.open_child);
-        if (plan->expansion_count > SEARCH_EXPANSIONS_MAX) return PLAN_TOO_MANY_EXPANSIONS;
-        add_child(plan, group, group->group.open_child);
-        group->group.open_child = NULL;
-        group->group.next_node = node->next;
-        if (*plan->context.work <= 0) return PLAN_MORE;
+    if (group->kind == ITERATOR_OR && !group->is_scored && child->pours_exactly) {
+        if (group->group.pourables == NULL)
+            group->group.pourables = create(plan, ITERATOR_OR, group->node);
+        group = group->group.pourables;
     }
-    if (group->group.proximity != NULL) end_proximity(plan, group, is_negated);
+    add_child(plan, group, child);
+}
+
+static void end_operands(struct search_plan *plan, struct search_iterator *group, bool is_negated)
+{
+    if (group->kind == ITERATOR_OR && group->group.pourables != NULL) {
+        struct search_iterator *any = group->group.pourables;
+        add_child(plan, group, any->group.count == 1 ? any->group.children[0] : any);
+    } else if (group->kind == ITERATOR_AND && group->group.proximity != NULL) {
+        end_proximity(plan, group, is_negated);
+    }
+}
+
+/* Plans the positions of a scored phrase, as its first child. */
+static enum plan_state add_positions(struct search_plan *plan, struct search_iterator *group)
+{
+    if (group->group.open_child == NULL)
+        group->group.open_child = begin_node(plan, group->node, false);
+    enum plan_state state = complete(plan, &group->group.open_child, false);
+    if (state != PLAN_DONE) return state;
+    add_child(plan, group, group->group.open_child);
+    group->group.open_child = NULL;
     return PLAN_DONE;
 }
 
-/* Gives a group its children. One with a single child is replaced by that. */
+static enum plan_state add_operands(struct search_plan *plan, struct search_iterator *group,
+                                    bool is_negated)
+{
+    enum query_kind kind = group->node->kind;
+    is_negated ^= kind == QUERY_NOT;
+    if (kind == QUERY_PHRASE && group->group.count == 0) {
+        enum plan_state state = add_positions(plan, group);
+        if (state != PLAN_DONE) return state;
+    }
+    for (const struct query_node *node; (node = group->group.next_node) != NULL;) {
+        struct search_iterator **child = &group->group.open_child;
+        if (*child == NULL) {
+            group->group.first_word = plan->words.group.count;
+            *child = begin_node(plan, node, group->is_scored);
+        }
+        enum plan_state state = complete(plan, child, is_negated);
+        if (state == PLAN_DONE && query_has_proximity(group->node))
+            state = add_proximity_operand(plan, group);
+        if (state != PLAN_DONE) return state;
+        if (kind != QUERY_AND && kind != QUERY_OR)
+            plan->words.group.count = group->group.first_word;
+        if (is_negated && plan->context.index->has_misfits)
+            *child = admit_misfits(plan, group, *child);
+        if (plan->expansion_count > SEARCH_EXPANSIONS_MAX) return PLAN_TOO_MANY_EXPANSIONS;
+        if (group->is_scored) (*child)->share = scoring_constant_share(plan->context.scoring, node);
+        add_operand(plan, group, *child);
+        *child = NULL;
+        group->group.next_node = node->next;
+        plan->operand += group->node == plan->request->query;
+        if (*plan->context.reader.work <= 0) return PLAN_MORE;
+    }
+    end_operands(plan, group, is_negated);
+    return PLAN_DONE;
+}
+
+/* Whether a group with one child has nothing to add to that child's answers. */
+static bool is_like_child(const struct search_iterator *group)
+{
+    return !group->is_scored || (group->word != NULL && group->word->stem.count == 0);
+}
+
+/* Gives a group its children. One with a single child may be replaced by that. */
 static enum plan_state complete(struct search_plan *plan, struct search_iterator **iterator,
                                 bool is_negated)
 {
     struct search_iterator *group = *iterator;
     if (group->is_planned) return PLAN_DONE;
-    enum query_kind kind = group->node->kind;
     enum plan_state state = group->node->first_child == NULL ? add_terms(plan, group)
-                            : kind == QUERY_PHRASE ? add_phrase_words(plan, group)
-                                                   : add_operands(plan, group, is_negated);
+                            : group->kind == ITERATOR_PHRASE
+                                ? add_phrase_words(plan, group)
+                                : add_operands(plan, group, is_negated);
     if (state != PLAN_DONE) return state;
 
-    if (kind == QUERY_NOT) {
+    if (group->kind == ITERATOR_NOT || group->kind == ITERATOR_OPTIONAL) {
         ensure(group->group.count == 1);
         group->estimate = doc_count(plan);
     } else if (group->group.count == 0) {
         group->kind = ITERATOR_NONE;
         group->estimate = 0;
-    } else if (group->group.count == 1) {
+    } else if (group->group.count == 1 && is_like_child(group)) {
         *iterator = group->group.children[0];
     }
     (*iterator)->is_planned = true;
@@ -501,8 +651,12 @@ static enum plan_state complete(struct search_plan *plan, struct search_iterator
 enum plan_state plan_clause(struct search_plan *plan, const struct query_node *node,
                             struct search_iterator **iterator)
 {
-    if (*iterator == NULL) *iterator = begin_node(plan, node);
-    return complete(plan, iterator, false);
+    const struct scoring *scoring = plan->context.scoring;
+    if (*iterator == NULL) *iterator = begin_node(plan, node, scoring != NULL);
+    enum plan_state state = complete(plan, iterator, false);
+    if (state == PLAN_DONE && scoring != NULL)
+        (*iterator)->share = scoring_constant_share(scoring, node);
+    return state;
 }
 
 /* True when `plan->keys` has the documents of INKEYS. */
@@ -511,42 +665,20 @@ static bool list_keys(struct search_plan *plan)
     struct iterator_context *context = &plan->context;
     if (plan->keys == NULL) {
         plan->keys = create(plan, ITERATOR_LIST, NULL);
-        plan->keys->ids.list = iterator_create_list(context, plan->request->key_count);
+        plan->keys->list =
+            pour_create_list(context, pour_bounds(context, plan->request->key_count, 0));
     }
-    struct id_list *list = plan->keys->ids.list;
-    if (!id_list_prepare(list, context->work)) return false;
+    struct id_list *list = plan->keys->list;
+    if (!id_list_prepare(list, context->reader.work)) return false;
     while (plan->key_index < plan->request->key_count) {
         struct bytes key = plan->request->keys[plan->key_index++];
-        const struct search_doc *doc =
-            doc_table_find_seen(&context->index->docs, context->snapshot, key, context->work);
+        const struct search_doc *doc = doc_table_find_seen(&context->index->docs, context->snapshot,
+                                                           key, context->reader.work);
         if (doc != NULL) id_list_add(list, doc->id);
-        if (*context->work <= 0) return false;
+        if (*context->reader.work <= 0) return false;
     }
     plan->keys->estimate = plan->request->key_count;
-    return id_list_sort(list, context->work);
-}
-
-/* Moves the last operands of the root to the filter, as far as they are ranges that read documents.
- */
-static void split_off_filter(struct search_plan *plan)
-{
-    struct search_iterator *root = plan->root;
-    if (root->kind != ITERATOR_AND || root->group.count > SORTED_OPERANDS_MAX) return;
-    struct search_iterator **children = root->group.children;
-    uint32_t kept = root->group.count;
-    while (kept > 1 && children[kept - 1]->kind == ITERATOR_RANGE &&
-           !iterator_should_collect(&plan->context, children[kept - 1], root->estimate))
-        children[--kept]->ids.has_chosen = true;
-    if (kept == root->group.count) return;
-
-    plan->filter = children[kept];
-    if (root->group.count - kept > 1) {
-        plan->filter = create(plan, ITERATOR_AND, NULL);
-        plan->filter->group.children = children + kept;
-        plan->filter->group.count = root->group.count - kept;
-    }
-    root->group.count = kept;
-    if (kept == 1) plan->root = children[0];
+    return id_list_sort(list, context->reader.work);
 }
 
 void plan_init(struct search_plan *plan, const struct search_index *index,
@@ -554,23 +686,25 @@ void plan_init(struct search_plan *plan, const struct search_index *index,
                const struct query_scan *vector_scans)
 {
     *plan = (struct search_plan){
-        .context = { .index = index, .snapshot = snapshot, .probe = request->probe },
+        .context = { .index = index,
+                     .snapshot = snapshot,
+                     .reader = { .loops = index->loops, .version = &index->version },
+                     .probe = request->probe },
         .request = request,
         .vector_scans = vector_scans,
     };
-    plan->context.first_id = id_trie_next(&index->docs.ids, 0);
     plan->context.list_bytes_left = MAX(doc_count(plan) * LIST_BYTES_PER_DOC, LIST_BYTES_MIN);
 }
 
 void plan_fini(struct search_plan *plan)
 {
-    arena_fini(&plan->context.arena);
+    arena_fini(&plan->context.reader.arena);
 }
 
 enum plan_state plan_step(struct search_plan *plan, int64_t *work)
 {
     ensure(plan->root == NULL);
-    plan->context.work = work;
+    plan->context.reader.work = work;
     enum plan_state state = plan_clause(plan, plan->request->query, &plan->query);
     if (state != PLAN_DONE) return state;
     if (plan->request->has_keys && !list_keys(plan)) return PLAN_MORE;
@@ -578,9 +712,9 @@ enum plan_state plan_step(struct search_plan *plan, int64_t *work)
     plan->root = plan->query;
     if (plan->request->has_keys) {
         plan->root = create(plan, ITERATOR_AND, NULL);
+        plan->root->is_scored = plan->context.scoring != NULL;
         add_child(plan, plan->root, plan->keys);
         add_child(plan, plan->root, plan->query);
     }
-    split_off_filter(plan);
     return PLAN_DONE;
 }

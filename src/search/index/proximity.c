@@ -39,19 +39,19 @@ static unsigned sink_first_term(struct search_iterator *operand)
 static bool seek_operand(struct iterator_context *context, struct search_iterator *operand,
                          uint64_t id, uint64_t position)
 {
-    struct posting target = { id, position << context->index->field_bits };
+    struct posting target = { id, place_of(position, 0) };
     for (bool has_moved = false;; has_moved = true) {
         struct search_iterator *term = operand->group.children[0];
         struct posting found = posting_of(term);
         if (!posting_is_below(found, target)) {
-            if (found.id != id || iterator_is_in_fields(context, term->term.fields, found.place))
+            if (found.id != id || iterator_is_in_fields(term->term.fields, found.place))
                 return true;
             target.place = found.place + 1;
         }
-        if (has_moved && *context->work <= 0) return false;
-        postings_seek(&term->term.cursor, target, context->index->version, context->work);
-        *context->work -= operand->group.count == 1 ? 1 : 1 + sink_first_term(operand);
-        target.place = position << context->index->field_bits;
+        if (has_moved && *context->reader.work <= 0) return false;
+        postings_seek(&term->term.cursor, target, &context->reader);
+        *context->reader.work -= operand->group.count == 1 ? 1 : 1 + sink_first_term(operand);
+        target.place = place_of(position, 0);
     }
 }
 
@@ -63,7 +63,7 @@ static bool count_operands(struct iterator_context *context, struct search_itera
         if (!seek_operand(context, operand, id, 0)) return false;
         near->group.window->operand_count += first_of(operand).id == id;
         near->group.at++;
-        if (--*context->work <= 0) return false;
+        if (!context_spend(context, 1)) return false;
     }
     near->group.at = 0;
     near->group.window->has_counted = true;
@@ -71,14 +71,13 @@ static bool count_operands(struct iterator_context *context, struct search_itera
 }
 
 /* Widens the window to the word at which an operand was found. */
-static void take_word(const struct iterator_context *context, struct search_iterator *near,
-                      const struct search_iterator *operand)
+static void take_word(struct search_iterator *near, const struct search_iterator *operand)
 {
     struct proximity_window *window = near->group.window;
     const struct stop_word_count *stops = operand->group.stops;
     struct posting word = first_of(operand);
-    uint64_t position = word.place >> context->index->field_bits;
-    uint64_t before = position_without_stop_words(stops, context->index, word.place);
+    uint64_t position = place_position(word.place);
+    uint64_t before = position_without_stop_words(stops, word.place);
     bool counts = stops == NULL || posting_is_below(word, stops->cursor.posting);
     if (window->fit_count == 0 || position < window->first) {
         window->first = position;
@@ -109,10 +108,10 @@ static enum iterator_answer slide(struct iterator_context *context, struct searc
             if (first_of(operand).id > id) return ANSWER_NO;
             if (!stop_word_count_step(operand->group.stops, context, first_of(operand)))
                 return ANSWER_OPEN;
-            take_word(context, near, operand);
+            take_word(near, operand);
         }
         near->group.at++;
-        if (--*context->work <= 0) return ANSWER_OPEN;
+        if (!context_spend(context, 1)) return ANSWER_OPEN;
     }
 }
 

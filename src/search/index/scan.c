@@ -4,7 +4,7 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "search/index/matches.h"
-#include "search/index/top_rows.h"
+#include "search/index/top_sift.h"
 #include "search/moment.h"
 #include "search/words.h"
 #include <math.h>
@@ -49,6 +49,27 @@ bool search_scan_ranks_twice(const struct search_request *request)
     return request->has_knn && !is_nearest_first(request);
 }
 
+/* The first match comes after the plan, which knows how many there can be. */
+static void size_heaps(struct search_scan *scan)
+{
+    const struct search_request *request = scan->request;
+    uint64_t estimate = scan->matches.plan.root->estimate;
+    if (scan->page_size == 0) return;
+    scan->ranked.count_max = request->offset + scan->page_size;
+    if (search_scan_ranks_twice(request))
+        scan->nearest.count_max = scan->ranked.count_max = request->k;
+    top_rows_reserve(&scan->nearest, estimate);
+    top_rows_reserve(&scan->ranked, estimate);
+}
+
+static void sift(void *context, struct match_batch *batch, int64_t *work)
+{
+    struct search_scan *scan = context;
+    if (scan->match_count == 0) size_heaps(scan);
+    scan->match_count += batch->ids.count;
+    top_sift(&scan->ranked, &scan->matches, batch, work);
+}
+
 struct search_scan *search_scan_create(struct search_index *index,
                                        const struct search_request *request,
                                        const struct search_scope *scope)
@@ -64,6 +85,8 @@ struct search_scan *search_scan_create(struct search_index *index,
     scan->ranked.is_descending = request->order != ORDER_BY_KEY && request->is_descending;
     matches_init(&scan->matches, index, request, scope);
     scan->matches.scores_all = request->order == ORDER_BY_SCORE && scan->page_size > 0;
+    if (!request->has_knn) scan->matches.sift = sift;
+    scan->matches.sift_context = scan;
     return scan;
 }
 
@@ -96,22 +119,40 @@ const struct entry *search_scope_find(const struct search_scope *scope, struct b
     return entry;
 }
 
-/* Texts are not copied into the index, so this reads the key. NULL: it has none. */
-static struct sort_text *read_sort_text(struct search_scan *scan, struct bytes key, int64_t *work)
+/* Texts are not copied into the index, so for those this reads the key. False: it has no value. */
+static bool read_first_value(struct search_scan *scan, const struct search_doc *doc,
+                             char room[TAG_VALUE_SIZE_MAX], struct bytes *value, int64_t *work)
 {
-    const struct search_definition *definition = scan->index->definition;
     uint32_t field = scan->request->order_index;
-    const struct entry *entry = search_scope_find(&scan->scope, key, NULL);
+    const struct search_definition *definition = scan->index->definition;
+    struct tag_pieces pieces;
+    if (doc_columns_read_tags(&scan->index->docs.columns, doc_numbers_of(doc), field, &pieces)) {
+        if (pieces.count == 0) return false;
+        *value = definition->is_json
+                     ? pieces.items[0]
+                     : tag_pieces_join(&pieces, definition->fields[field].separator, room);
+        return true;
+    }
+    const struct entry *entry = search_scope_find(&scan->scope, doc_key(doc), NULL);
     *work -= 50;
-    if (entry == NULL) return NULL;
+    if (entry == NULL) return false;
     enum document_result result =
         search_document_read_field(&scan->document, definition, entry, field, scan->scope.wall_ms);
     *work -= scan->document.work;
-    if (result != DOCUMENT_READ || scan->document.value_count == 0) return NULL;
+    if (result != DOCUMENT_READ || scan->document.value_count == 0) return false;
+    *value = scan->document.values[0].text;
+    return true;
+}
 
-    struct bytes value = scan->document.values[0].text;
-    unsigned flags = definition->fields[field].flags;
-    *work -= (int64_t)value.size / 8;
+/* NULL: the document has none. */
+static struct sort_text *read_sort_text(struct search_scan *scan, const struct search_doc *doc,
+                                        int64_t *work)
+{
+    struct bytes value;
+    char room[TAG_VALUE_SIZE_MAX];
+    if (!read_first_value(scan, doc, room, &value, work)) return NULL;
+    unsigned flags = scan->index->definition->fields[scan->request->order_index].flags;
+    *work -= 5 + (int64_t)value.size / 8;
     if ((flags & FIELD_SORTABLE) && !(flags & (FIELD_UNF | FIELD_CASESENSITIVE))) {
         buffer_clear(&scan->text);
         characters_append_sort_key(value, &scan->text);
@@ -139,7 +180,7 @@ static struct ranked_row rank(struct search_scan *scan, struct search_matches *m
             struct numeric first = doc_first_number(match.doc, request->order_index);
             row.number = first.real;
             row.remainder = first.remainder;
-        } else if ((row.text = read_sort_text(scan, doc_key(match.doc), work)) == NULL) {
+        } else if ((row.text = read_sort_text(scan, match.doc, work)) == NULL) {
             row.number = NAN;
         }
     }
@@ -148,23 +189,10 @@ static struct ranked_row rank(struct search_scan *scan, struct search_matches *m
 
 /* ---- The phases. Each returns true when it is done ---- */
 
-/* The first match comes after the plan, which knows how many there can be. */
-static void size_heaps(struct search_scan *scan)
-{
-    const struct search_request *request = scan->request;
-    uint64_t estimate = scan->matches.plan.root->estimate;
-    if (scan->page_size == 0) return;
-    scan->ranked.count_max = request->offset + scan->page_size;
-    if (search_scan_ranks_twice(request))
-        scan->nearest.count_max = scan->ranked.count_max = request->k;
-    top_rows_reserve(&scan->nearest, estimate);
-    top_rows_reserve(&scan->ranked, estimate);
-}
-
 static void take_match(struct search_scan *scan, struct search_match match, int64_t *work)
 {
     const struct search_request *request = scan->request;
-    if (scan->match_count++ == 0) size_heaps(scan);
+    if (request->has_knn && scan->match_count++ == 0) size_heaps(scan);
     struct top_rows *top = search_scan_ranks_twice(request) ? &scan->nearest : &scan->ranked;
     if (top->count_max > 0) {
         struct ranked_row row = { .doc = match.doc, .number = match.distance };

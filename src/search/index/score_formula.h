@@ -11,7 +11,8 @@
 #define BM25_K1   1.2
 #define BM25_B    0.5
 #define BM25STD_B 0.75
-/* The part of a word's idf that lies between the word and its completions (score_whole_word). */
+/* The part of a word's idf that lies between the word and its completions
+ * (score_prefer_whole_word). */
 #define WHOLE_WORD_LEAD 0.5
 
 /* The scorer, and the statistics of the index when the scan began, or those of all shards. */
@@ -43,20 +44,23 @@ static inline double score_idf(const struct score_formula *formula, double doc_f
     return floor(log2(1 + (all + 1) / some));
 }
 
-/* The share of a term that occurs in the document with this frequency. */
-static inline double score_term(const struct score_formula *formula, double idf, double frequency,
-                                struct doc_size size)
+/* The rule for the shares of a term with this idf. */
+static inline struct share_rule score_rule(const struct score_formula *formula, double idf)
 {
-    double length = formula->mean_length, b = formula->is_of_0_6 ? BM25_B : BM25STD_B;
-    switch (formula->scorer) {
-    case SCORER_BM25STD:
-        length = length > 0 ? (double)size.length / length : 1;
-        return idf * (BM25_K1 + 1) * frequency / (frequency + BM25_K1 * (1 - b + b * length));
-    case SCORER_BM25:
-        return idf * frequency / (frequency + BM25_K1 * (1 - BM25_B + BM25_B * length));
-    case SCORER_DISMAX: return frequency;
-    default: return idf * frequency;
+    double mean = formula->mean_length, b = formula->is_of_0_6 ? BM25_B : BM25STD_B;
+    struct share_rule rule = { .scale = idf, .base = 1, .weight = 1 };
+    if (formula->scorer == SCORER_BM25STD) {
+        rule.scale *= BM25_K1 + 1;
+        rule.saturation = 1;
+        rule.base = mean > 0 ? BM25_K1 * (1 - b) : BM25_K1;
+        rule.per_length = mean > 0 ? BM25_K1 * b / mean : 0;
+    } else if (formula->scorer == SCORER_BM25) {
+        rule.saturation = 1;
+        rule.base = BM25_K1 * (1 - BM25_B + BM25_B * mean);
+    } else if (formula->scorer == SCORER_DISMAX) {
+        rule.scale = 1;
     }
+    return rule;
 }
 
 static inline bool score_prefers_whole_word(const struct score_formula *formula,
@@ -66,14 +70,15 @@ static inline bool score_prefers_whole_word(const struct score_formula *formula,
            formula->scorer == SCORER_BM25STD && !formula->is_of_0_6;
 }
 
-/* The share of one word of an affix or fuzzy term whose own text is a word too, which has this idf.
- * By their own idf, rare completions would come first. The whole word's share is above the lead,
- * and any other's below it, however long their documents are. */
-static inline double score_whole_word(const struct score_formula *formula, double idf,
-                                      bool is_whole, double frequency, struct doc_size size)
+/* Changes the rule of one word of an affix or fuzzy term whose own text is a word too, which has
+ * this idf. By their own idf, rare completions would come first. The whole word's share is above
+ * the lead, and any other's below it, however long their documents are. */
+static inline void score_prefer_whole_word(struct share_rule *rule, double idf, bool is_whole)
 {
-    double share = score_term(formula, idf, frequency, size);
-    return is_whole ? share + WHOLE_WORD_LEAD * idf : share * WHOLE_WORD_LEAD / (BM25_K1 + 1);
+    if (is_whole)
+        rule->lead = WHOLE_WORD_LEAD * idf;
+    else
+        rule->scale *= WHOLE_WORD_LEAD / (BM25_K1 + 1);
 }
 
 /* The share of a clause without terms, such as a range. */
@@ -87,19 +92,6 @@ static inline bool score_uses_distance(const struct score_formula *formula)
 {
     return formula->scorer == SCORER_TFIDF || formula->scorer == SCORER_TFIDF_DOCNORM ||
            formula->scorer == SCORER_BM25;
-}
-
-/* The document's score, from the sum of the shares. */
-static inline double score_total(const struct score_formula *formula, double sum, double doc_score,
-                                 struct doc_size size)
-{
-    switch (formula->scorer) {
-    case SCORER_TFIDF: return sum * doc_score / (double)MAX(size.frequency_max, 1);
-    case SCORER_TFIDF_DOCNORM: return sum * doc_score / (double)MAX(size.length, 1);
-    case SCORER_DISMAX: return sum;
-    case SCORER_DOCSCORE: return doc_score;
-    default: return sum * doc_score;
-    }
 }
 
 #endif

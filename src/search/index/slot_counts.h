@@ -14,6 +14,7 @@ struct slot_docs {
 struct slot_doc_counts {
     struct slot_docs *items; /* owned; by rising slots */
     uint32_t count, capacity;
+    uint8_t *bits; /* owned; one for each slot that is among the items. NULL while those are few */
 };
 
 void slot_docs_fini(struct slot_doc_counts *counts, size_t *bytes);
@@ -22,6 +23,9 @@ void slot_docs_add(struct slot_doc_counts *counts, struct slot_docs docs, size_t
 uint32_t slot_docs_take(struct slot_doc_counts *counts, struct slot_docs docs, size_t *bytes);
 /* Removes the slots whose bits are set. */
 void slot_docs_remove(struct slot_doc_counts *counts, const uint8_t *slots, size_t *bytes);
+
+/* Whether the bits of all its slots are set. Every query in a cluster asks that. */
+bool slot_docs_are_all_in(const struct slot_doc_counts *counts, const uint8_t *slots);
 
 static inline bool slot_docs_are_in(struct slot_docs docs, const uint8_t *slots)
 {

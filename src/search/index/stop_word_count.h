@@ -17,7 +17,7 @@ static inline struct stop_word_count *stop_word_count_create(struct iterator_con
     const struct search_term *term =
         dictionary_find(words, dictionary_hash(words, STOP_WORDS_TERM), STOP_WORDS_TERM);
     if (term == NULL) return NULL;
-    struct stop_word_count *stops = arena_alloc(&context->arena, sizeof(*stops));
+    struct stop_word_count *stops = context_alloc(context, sizeof(*stops));
     *stops = (struct stop_word_count){ .cursor.postings = &term->postings };
     return stops;
 }
@@ -31,9 +31,9 @@ static inline bool stop_word_count_step(struct stop_word_count *stops,
     stops->id = word.id;
     struct posting target = { word.id, 0 };
     for (;;) {
-        postings_seek(&stops->cursor, target, context->index->version, context->work);
+        postings_seek(&stops->cursor, target, &context->reader);
         if (!posting_is_below(stops->cursor.posting, word)) return true;
-        if (target.place > 0 && --*context->work <= 0) return false;
+        if (target.place > 0 && !context_spend(context, 1)) return false;
         stops->count++;
         target.place = stops->cursor.posting.place + 1;
     }
@@ -41,9 +41,9 @@ static inline bool stop_word_count_step(struct stop_word_count *stops,
 
 /* The position that the word of the last step would have without stop words. */
 static inline uint64_t position_without_stop_words(const struct stop_word_count *stops,
-                                                   const struct search_index *index, uint64_t place)
+                                                   uint64_t place)
 {
-    return (place >> index->field_bits) - (stops != NULL ? stops->count : 0);
+    return place_position(place) - (stops != NULL ? stops->count : 0);
 }
 
 #endif

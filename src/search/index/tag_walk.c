@@ -9,17 +9,16 @@
 #include "base/error_text.h"
 #include "base/memory.h"
 #include "search/arguments.h"
-#include "search/index/matches.h"
+#include "search/index/pour.h"
 
 struct tag_walk {
-    const struct search_index *index;           /* borrowed */
-    const struct search_dictionary *dictionary; /* borrowed */
-    struct search_scope scope;
+    struct iterator_context context; /* its cursor is in the term's postings */
+    struct query_node node;          /* stands for the field */
     struct doc_snapshot snapshot;
+    struct doc_filter filter;
     const struct search_term *term; /* NULL before the first */
-    struct postings_cursor cursor;  /* in the term's postings */
-    uint64_t next_id;               /* to be looked at there; ID_END: the term is done */
-    struct buffer found;            /* pointers to terms */
+    bool is_in_term;
+    struct buffer found; /* pointers to terms */
 };
 
 struct tag_walk *tag_walk_create(struct search_index *index, uint32_t field,
@@ -28,10 +27,11 @@ struct tag_walk *tag_walk_create(struct search_index *index, uint32_t field,
     ensure(index->definition->fields[field].type == FIELD_TAG);
     struct tag_walk *walk = memory_alloc(sizeof(*walk));
     *walk = (struct tag_walk){
-        .index = index, .dictionary = &index->fields[field].tags, .scope = *scope, .next_id = ID_END
+        .context = { index, &walk->snapshot, { index->loops, &index->version } },
+        .node = { .kind = QUERY_TAG, .field = field },
+        .filter = doc_table_filter(&index->docs, scope->wall_ms, scope->slots),
     };
     doc_table_begin_snapshot(&index->docs, &walk->snapshot);
-    index->last_scan_ms = MAX(index->last_scan_ms, scope->wall_ms);
     return walk;
 }
 
@@ -39,6 +39,7 @@ void tag_walk_destroy(struct tag_walk *walk)
 {
     if (walk == NULL) return;
     doc_table_end_snapshot(&walk->snapshot);
+    arena_fini(&walk->context.reader.arena);
     buffer_fini(&walk->found);
     memory_free(walk);
 }
@@ -46,41 +47,42 @@ void tag_walk_destroy(struct tag_walk *walk)
 /* False: there is none. */
 static bool begin_next_term(struct tag_walk *walk, int64_t *work)
 {
-    struct pair_run run = walk->term == NULL ? pair_tree_first(&walk->dictionary->order)
-                                             : dictionary_after(walk->dictionary, walk->term);
+    const struct search_dictionary *tags = &walk->context.index->fields[walk->node.field].tags;
+    struct pair_run run =
+        walk->term == NULL ? pair_tree_first(&tags->order) : dictionary_after(tags, walk->term);
     *work -= 15;
     if (run.count == 0) return false;
     walk->term = run.pairs[0].pointer;
-    walk->cursor = (struct postings_cursor){ .postings = &walk->term->postings };
-    walk->next_id = 1;
+    postings_cursor_reuse(&walk->context.pour.cursor, &walk->term->postings);
+    walk->context.pour.from = (struct posting){ .id = 1 };
     return true;
 }
 
-/* Looks at the term's next document, and returns whether that counts. */
-static bool next_doc_counts(struct tag_walk *walk, int64_t *work)
+/* Looks at the term's next block, and returns whether that has a document which counts. */
+static bool next_block_counts(struct tag_walk *walk, int64_t *work)
 {
-    const struct doc_table *docs = &walk->index->docs;
-    postings_seek(&walk->cursor, (struct posting){ .id = walk->next_id }, walk->index->version,
-                  work);
-    uint64_t id = walk->cursor.posting.id;
-    walk->next_id = id > walk->snapshot.last_id ? ID_END : id + 1;
-    *work -= 8;
-    void *const *cell = walk->next_id == ID_END ? NULL : id_trie_find(&docs->ids, id);
-    return cell != NULL && doc_table_sees(docs, &walk->snapshot, *cell) &&
-           scope_has(&walk->scope, *cell);
+    struct iterator_context *context = &walk->context;
+    uint32_t offsets[BATCH_ROOM];
+    uint8_t places[BATCH_MAX];
+    struct id_batch batch = { .offsets = offsets };
+    walk->is_in_term = pour_read_block(context, &context->pour.cursor, &walk->node, NULL,
+                                       &context->pour.from, &batch);
+    return doc_table_keep_seen(&context->index->docs, &walk->snapshot, walk->filter, batch, places,
+                               work) > 0;
 }
 
 enum scan_state tag_walk_step(struct tag_walk *walk, int64_t *work, struct search_error *error)
 {
+    walk->context.reader.work = work;
     do {
-        if (walk->next_id == ID_END && !begin_next_term(walk, work)) return SCAN_DONE;
-        if (!next_doc_counts(walk, work)) continue;
+        if (!walk->is_in_term && !begin_next_term(walk, work)) return SCAN_DONE;
+        if (!next_block_counts(walk, work)) continue;
         if (tag_walk_count(walk) == SEARCH_ROWS_MAX) {
             search_fail(error, "%s", error_too_many_tags);
             return SCAN_FAILED;
         }
         buffer_append(&walk->found, bytes_of((const char *)&walk->term, sizeof(void *)));
-        walk->next_id = ID_END;
+        walk->is_in_term = false;
     } while (*work > 0);
     return SCAN_MORE;
 }

@@ -211,6 +211,9 @@ static inline void search_request_score_as_0_6(struct search_request *request)
     if (!request->has_named_scorer) request->scorer = SCORER_TFIDF;
 }
 
+/* Whether the request searches or sorts by this field of the definition, or by a later one. */
+bool search_request_uses_field_from(const struct search_request *request,
+                                    const struct search_definition *definition, size_t first);
 /* Whether the request's result depends on statistics. */
 bool search_request_uses_statistics(const struct search_request *request);
 /* Copies them. Those of another size are of another definition, and are ignored. */

@@ -105,6 +105,8 @@ class CacheFile(Case):
         node = self.start_filled(vectors, **SAVING)
         client = node.client()
         client.call("FT.ALTER", "i", "SCHEMA", "ADD", "n", "NUMERIC")
+        self.assertEqual(figure(node, "graph_nodes"), COUNT, "FT.ALTER keeps the graph")
+        client.pipeline([("FT.DROPINDEX", "i"), CREATE])
         wait_built([node])
         self.assertEqual(figure(node, "graph_cached_vectors"), COUNT)
         for number in range(30):

@@ -127,7 +127,7 @@ static int64_t count(const char *query)
     return finish_scan();
 }
 
-TEST(a_document_keeps_its_id_unless_an_indexed_value_changes)
+TEST(a_document_keeps_its_id_unless_its_text_changes)
 {
     put(1, 1);
     put(1, 1);
@@ -138,6 +138,40 @@ TEST(a_document_keeps_its_id_unless_an_indexed_value_changes)
     put(1, 2);
     ck_assert_uint_eq(stats().max_id, 2);
     ck_assert_uint_eq(stats().document_count, 1);
+}
+
+static void put_counter(unsigned key, const char *tags, double number)
+{
+    struct search_value values[] = { { TEXT_FIELD, { 0 }, BYTES("some text") },
+                                     { TAG_FIELD, { 0 }, bytes_text(tags) },
+                                     { NUMBER_FIELD, { number } } };
+    put_values(key, values, COUNT_OF(values));
+}
+
+TEST(numbers_and_tags_change_in_place_and_an_open_scan_sees_the_old_ones)
+{
+    for (unsigned key = 0; key < 1000; key++) put_counter(key, "old,both", 1);
+    size_t bytes = stats().bytes;
+    begin_scan("text @g:{old} @g:{both} -@g:{n*} @n:[1 1]");
+    for (unsigned i = 0; i < 20000; i++) {
+        char tags[32];
+        unsigned round = i / 1000;
+        snprintf(tags, sizeof(tags), "both,n%u", round);
+        put_counter(i % 1000, tags, 2 + round);
+    }
+    ck_assert_uint_eq(stats().max_id, 1000);
+    ck_assert_uint_lt(stats().bytes, 3 * bytes);
+    ck_assert(search_scan_step(scan, &(int64_t){ SEARCH_ANY_WORK }, &error) == SCAN_DONE);
+    ck_assert_uint_eq(search_scan_total(scan), 1000);
+    end_scan();
+    tidy();
+    ck_assert_int_eq(count("@g:{old} | @n:[1 20] | @g:{n18}"), 0);
+    ck_assert_int_eq(count("text @g:{n19} @n:[21 21]"), 1000);
+    end_scan();
+    tidy();
+    ck_assert_uint_eq(stats().term_count, 4);
+    ck_assert_uint_eq(stats().record_count, 5000);
+    ck_assert_uint_lt(stats().bytes, bytes * 11 / 10);
 }
 
 TEST(a_value_that_moves_to_another_field_is_a_change)
@@ -239,6 +273,23 @@ TEST(endless_rewrites_leak_nothing_although_a_scan_is_always_open)
     }
     ck_assert_int_eq(count("-missing"), 500);
     ck_assert_uint_lt(step_count, 100);
+}
+
+TEST(a_field_that_few_documents_have_takes_no_column)
+{
+    size_t bytes[2];
+    for (size_t has_numbers = 0; has_numbers < 2; has_numbers++) {
+        tear_down();
+        set_up();
+        for (unsigned key = 0; key < 20000; key++) {
+            struct search_value values[] = { { TEXT_FIELD, { 0 }, BYTES("a") },
+                                             { NUMBER_FIELD, { key } } };
+            put_values(key, values, has_numbers && key % 100 == 0 ? 2 : 1);
+        }
+        bytes[has_numbers] = stats().bytes;
+    }
+    ck_assert_uint_lt(bytes[1], bytes[0] + 20000 * sizeof(double) / 2);
+    ck_assert_int_eq(count("-@n:[100 +inf]"), 20000 - 199);
 }
 
 TEST(a_rare_operand_lets_a_query_skip)

@@ -215,7 +215,7 @@ static struct geo_point random_point(void)
 static void write_doc(int key)
 {
     struct model_doc *doc = &docs[key];
-    int change = doc->exists ? below(4) : 0;
+    int change = doc->exists ? below(5) : 0;
     doc->expiry_ms = below(8) == 0 ? wall_ms - 2 + below(12) : EXPIRY_NONE;
     for (size_t i = 0; change <= 1 && i < 2; i++)
         doc->numbers[i] = below(8) == 0 ? NAN : random_number();
@@ -228,12 +228,16 @@ static void write_doc(int key)
             doc->fields[i] = (uint8_t)field;
             doc->words[i] = (uint8_t)(is_long && below(30) > 0 ? 0 : random_word());
         }
+    }
+    if (change % 2 == 0) {
         doc->tag_count = (size_t)below(3);
         for (size_t i = 0; i < 2; i++) doc->tags[i] = (uint8_t)random_word();
     }
-    if (change == 0) {
+    if (change <= 1) {
         doc->has_point = below(6) > 0;
         doc->point = random_point();
+    }
+    if (change == 0) {
         doc->has_vector = below(6) > 0;
         for (size_t i = 0; i < 2; i++) doc->vector[i] = (float)below(8);
     }

@@ -547,14 +547,18 @@ static void check_common_word(double all, double some, double mean_length, doubl
     ck_assert_double_eq_tol(found / wanted, 1, tolerance);
 }
 
-TEST(a_common_word_is_estimated_while_it_has_dead_documents_and_is_exact_afterwards)
+TEST(a_common_word_counts_only_its_live_documents)
 {
     spoken_repeat(&text, "common ", 500);
     buffer_append_byte(&text, '\0');
     for (int key = 0; key < 6000; key++) put_text(key, key % 3 == 1 ? "common" : "other");
     check_common_word(6000, 2000, 1, 1e-6);
     for (int key = 5400; key < 6000; key++) search_index_remove(the_index, key_of(key));
-    check_common_word(5400, 1800, 1, 0.01);
+    check_common_word(5400, 1800, 1, 1e-6);
+    /* The dead need not be spread evenly. */
+    for (int key = 4; key < 900; key += 3) search_index_remove(the_index, key_of(key));
+    check_common_word(5101, 1501, 1, 1e-6);
+    for (int key = 4; key < 900; key += 3) put_text(key, "common");
 
     /* Each of these has its occurrences in several blocks, and must leave the count once. */
     for (int key = 6000; key < 6010; key++) put_text(key, text.data);

@@ -533,7 +533,8 @@ TEST(a_restart_takes_the_graph_from_the_file)
     ck_assert_uint_eq(find_nearest("@n:[2900 +inf]", 100, "graph", BY_GRAPH, &equal).count, 100);
     ck_assert_str_eq(ask("DEL k0\r\nFT.ALTER i SCHEMA ADD t TAG\r\n"), ":1\r\n+OK\r\n");
     settle();
-    ck_assert_uint_eq(totals().cached_count, 3000 + 2999);
+    ck_assert_uint_eq(totals().cached_count, 3000); /* FT.ALTER has kept the graph */
+    ck_assert_uint_eq(totals().unlinked_count, 0);
     ck_assert_str_eq(ask("CONFIG RESETSTAT\r\n"), "+OK\r\n");
     ck_assert_uint_eq(totals().cached_count, 0);
 }

@@ -416,13 +416,15 @@ TEST(a_page_is_answered_although_more_changes_than_can_be_kept)
     start("appendonly no");
     ask(CREATE "EVAL \"for i = 1, 300 do redis.call('hset', 'k' .. i, 't', 'x', 'n', i, 'body', "
                "string.rep('x', 30000)) end\" 0\r\n");
+    /* These come last in the order, and make the scan take many steps. */
+    ask("EVAL \"for i = 1, 9000 do redis.call('hset', 'other' .. i, 't', 'x') end\" 0\r\n");
     finish_work();
     ask("CONFIG SET maxmemory 16mb\r\n");
     const char *reply = ask_amid(
         "FT.SEARCH i @t:{x} SORTBY n LIMIT 0 2 RETURN 1 views\r\n",
         "EVAL \"for i = 1, 300 do redis.call('hincrby', 'k' .. i, 'views', 1) end\" 0\r\n");
     int first, second;
-    const char *format = "*5 :300 $2 k1 *2 $5 views $%*d %d $2 k2 *2 $5 views $%*d %d";
+    const char *format = "*5 :9300 $2 k1 *2 $5 views $%*d %d $2 k2 *2 $5 views $%*d %d";
     ck_assert_msg(sscanf(reply, format, &first, &second) == 2, "%s", reply);
     ck_assert_int_eq(first, second);
 }

@@ -164,8 +164,7 @@ TEST(the_queries_of_a_transaction_share_the_time_that_a_script_may_take)
 
 TEST(a_query_fails_when_its_index_goes)
 {
-    static const char *const changes[] = { "FT.ALTER i SCHEMA ADD n NUMERIC\r\n",
-                                           "SWAPDB 0 1\r\nSWAPDB 0 1\r\n", "FT.DROPINDEX i\r\n",
+    static const char *const changes[] = { "SWAPDB 0 1\r\nSWAPDB 0 1\r\n", "FT.DROPINDEX i\r\n",
                                            "FLUSHALL\r\n" };
     for (size_t i = 0; i < COUNT_OF(changes); i++) {
         shell_say(&shell, OTHER, "FT.CREATE i PREFIX 1 k: SCHEMA t TEXT\r\n");
@@ -175,6 +174,24 @@ TEST(a_query_fails_when_its_index_goes)
         ck_assert_msg(shell_heard(&shell, ASKER)[0] == '-', "%s", changes[i]);
         ASK(ASKER, "PING", "+PONG\r\n");
     }
+}
+
+TEST(only_a_query_on_a_new_field_waits_after_alter)
+{
+    ASK(OTHER, "HSET k:1 n 5 g x\r\nHEXPIRE k:1 1000 FIELDS 1 t", ":2\r\n*1\r\n:1\r\n");
+    begin_query();
+    search_fix_work(shell.node, 0);
+    ASK(OTHER, "FT.ALTER i SCHEMA ADD n NUMERIC g TAG INDEXMISSING", "+OK\r\n");
+    ASK(OTHER, "FT.SEARCH i food0007 NOCONTENT", "*2\r\n:1\r\n$3\r\nk:7\r\n");
+    SAY(OTHER, "FT.SEARCH i @n:[5,5] NOCONTENT");
+    SAY(THIRD, "FT.SEARCH i ismissing(@g) LIMIT 0 0 DIALECT 2");
+    settle();
+    HEARS(ASKER, ANSWER);
+    HEARS(OTHER, "");
+    HEARS(THIRD, "");
+    build_index();
+    HEARS(OTHER, "*2\r\n:1\r\n$3\r\nk:1\r\n");
+    HEARS(THIRD, "*1\r\n:5999\r\n");
 }
 
 TEST(a_query_ends_when_its_client_is_killed)

@@ -1,0 +1,515 @@
+/* Pages: growing at the end, packing their rows anew, and reading their columns. */
+#include "search/index/doc_pages.h"
+
+#include "base/ensure.h"
+#include "search/index/counted.h"
+
+#define PAGE_BITS      12
+#define PAGE_IDS       (1u << PAGE_BITS)
+#define PAGE_GROUPS    (PAGE_IDS / 64)
+#define KEY_PREFIX_MAX 128
+/* A full page gives a field's column up if that takes more for each item that is not 0. */
+#define BYTES_PER_ITEM_MAX 48
+#define ROWS_SLACK         8
+/* With fewer ids of a batch in each page, gather finds the page of each. */
+#define SHORT_RUN 24
+
+/* 64 ids. A page has only the groups that have rows. */
+struct id_group {
+    uint64_t present, rows, doubted; /* a bit for each id */
+    uint32_t first_row;
+};
+
+struct doc_page {
+    void **columns;          /* owned, as each of them is; NULL: all its items are 0 */
+    struct id_group *groups; /* owned; the first is empty */
+    uint16_t row_count, row_capacity, doc_count;
+    uint16_t first_offset;
+    bool has_gaps; /* otherwise a row is its id's offset in the page, less `first_offset` */
+    uint8_t column_count, group_count;
+    uint8_t prefix_size, prefix_capacity;
+    uint64_t dropped_columns; /* a bit for each whose items are all ITEM_IN_RECORD */
+    time_ms expiry_min_ms;
+    uint8_t group_at[PAGE_GROUPS];
+    char prefix[]; /* of all keys that the page has had */
+};
+
+struct numbered_page {
+    uint64_t number;
+    struct doc_page *page; /* owned */
+};
+
+/* The builtin would be a call on processors that may lack POPCNT. */
+static inline unsigned count_bits(uint64_t bits)
+{
+    bits -= bits >> 1 & 0x5555555555555555;
+    bits = (bits & 0x3333333333333333) + (bits >> 2 & 0x3333333333333333);
+    return (unsigned)(((bits + (bits >> 4)) & 0x0f0f0f0f0f0f0f0f) * 0x0101010101010101 >> 56);
+}
+
+static inline uint64_t bit_of(uint64_t id)
+{
+    return (uint64_t)1 << id % 64;
+}
+
+static inline struct id_group *group_of(const struct doc_page *page, uint64_t id)
+{
+    return &page->groups[page->group_at[id / 64 % PAGE_GROUPS]];
+}
+
+/* For an id without a row, it returns that of another. */
+static inline uint32_t row_of(const struct doc_page *page, uint64_t id, bool has_gaps)
+{
+    uint32_t row = id % PAGE_IDS - page->first_offset;
+    if (has_gaps)
+        row =
+            group_of(page, id)->first_row + count_bits(group_of(page, id)->rows & (bit_of(id) - 1));
+    return MIN(row, page->row_count - 1u);
+}
+
+static inline uint64_t item_at(const void *column, size_t size, uint32_t row)
+{
+    if (size == sizeof(uint16_t)) return ((const uint16_t *)column)[row];
+    return size == sizeof(uint32_t) ? ((const uint32_t *)column)[row]
+                                    : ((const uint64_t *)column)[row];
+}
+
+static inline void item_put(void *column, size_t size, uint32_t row, uint64_t item)
+{
+    if (size == sizeof(uint16_t))
+        ((uint16_t *)column)[row] = (uint16_t)item;
+    else if (size == sizeof(uint32_t))
+        ((uint32_t *)column)[row] = (uint32_t)item;
+    else
+        ((uint64_t *)column)[row] = item;
+}
+
+static inline const void *column_of(const struct doc_page *page, unsigned column)
+{
+    return page != NULL && column < page->column_count ? page->columns[column] : NULL;
+}
+
+/* The item of all ids of a page whose column is NULL. */
+static inline uint64_t common_item(const struct doc_page *page, unsigned column)
+{
+    return page != NULL && page->dropped_columns >> column & 1 ? ITEM_IN_RECORD : ITEM_NONE;
+}
+
+/* ---- Finding pages ---- */
+
+/* Returns the place of the first page that is not below this number. */
+static inline size_t find_place(const struct doc_pages *pages, uint64_t number)
+{
+    if (pages->count == 0) return 0;
+    const struct numbered_page *items = pages->items;
+    /* The newest pages are the likeliest to follow each other without a gap. */
+    size_t guess = pages->count - 1 - (items[pages->count - 1].number - number);
+    if (guess < pages->count && items[guess].number == number) return guess;
+    size_t low = 0;
+    for (size_t count = pages->count; count > 1; count -= count / 2)
+        low += items[low + count / 2].number < number ? count / 2 : 0;
+    return low + (items[low].number < number);
+}
+
+static inline struct doc_page *find_page(const struct doc_pages *pages, uint64_t id)
+{
+    size_t at = find_place(pages, id >> PAGE_BITS);
+    bool is_there = at < pages->count && pages->items[at].number == id >> PAGE_BITS;
+    return is_there ? pages->items[at].page : NULL;
+}
+
+/* The first offset of the batch that lies beyond the page of its id at this place. */
+static inline uint32_t page_end(struct id_batch batch, uint32_t at)
+{
+    return (uint32_t)((batch_id(batch, at) | (PAGE_IDS - 1)) + 1 - batch.base);
+}
+
+struct doc_row doc_pages_find(const struct doc_pages *pages, uint64_t id)
+{
+    struct doc_page *page = find_page(pages, id);
+    if (page == NULL || !(group_of(page, id)->present & bit_of(id))) return (struct doc_row){ 0 };
+    return (struct doc_row){ page, row_of(page, id, page->has_gaps) };
+}
+
+bool doc_pages_has(const struct doc_pages *pages, uint64_t id)
+{
+    const struct doc_page *page = find_page(pages, id);
+    return page != NULL && group_of(page, id)->present & bit_of(id);
+}
+
+static struct search_doc *doc_at(const struct doc_page *page, uint32_t row)
+{
+    return (void *)(uintptr_t)item_at(page->columns[COLUMN_DOC], sizeof(uint64_t), row);
+}
+
+struct search_doc *doc_pages_doc(const struct doc_pages *pages, uint64_t id)
+{
+    struct doc_row row = doc_pages_find(pages, id);
+    return row.page == NULL ? NULL : doc_at(row.page, row.row);
+}
+
+/* ---- The memory of a page ---- */
+
+static size_t groups_size(size_t count)
+{
+    return (count <= 2 ? count : (count + 7) & ~(size_t)7) * sizeof(struct id_group);
+}
+
+static void set_group_count(struct doc_page *page, size_t count, size_t *bytes)
+{
+    page->groups =
+        counted_resize(bytes, page->groups, groups_size(page->group_count), groups_size(count));
+    page->group_count = (uint8_t)count;
+}
+
+static void set_row_capacity(const struct doc_pages *pages, struct doc_page *page, size_t capacity,
+                             size_t *bytes)
+{
+    for (unsigned i = 0; i < page->column_count; i++) {
+        size_t size = pages->item_sizes[i];
+        if (page->columns[i] == NULL) continue;
+        page->columns[i] =
+            counted_resize(bytes, page->columns[i], page->row_capacity * size, capacity * size);
+    }
+    page->row_capacity = (uint16_t)capacity;
+}
+
+static void set_page_count(struct doc_pages *pages, size_t count, size_t *bytes)
+{
+    pages->count = count;
+    if (count <= pages->capacity && count > pages->capacity / 4) return;
+    size_t size = sizeof(*pages->items), capacity = count + count / 2;
+    pages->items = counted_resize(bytes, pages->items, pages->capacity * size, capacity * size);
+    pages->capacity = capacity;
+}
+
+static void drop_sparse_columns(const struct doc_pages *pages, struct doc_page *page, size_t *bytes)
+{
+    for (unsigned i = COLUMN_FIELDS; i < page->column_count; i++) {
+        size_t size = pages->item_sizes[i], count = 0;
+        if (page->columns[i] == NULL) continue;
+        for (uint32_t row = 0; row < page->row_count; row++)
+            count += item_at(page->columns[i], size, row) != 0;
+        if (page->row_count * size <= count * BYTES_PER_ITEM_MAX) continue;
+        page->columns[i] = counted_resize(bytes, page->columns[i], page->row_capacity * size, 0);
+        page->dropped_columns |= (uint64_t)1 << i;
+    }
+}
+
+static struct doc_page *add_page(struct doc_pages *pages, uint64_t id, struct bytes key,
+                                 size_t *bytes)
+{
+    if (pages->count > 0) drop_sparse_columns(pages, pages->items[pages->count - 1].page, bytes);
+    uint8_t prefix_size = (uint8_t)MIN(key.size, (size_t)KEY_PREFIX_MAX);
+    struct doc_page *page = counted_alloc(bytes, sizeof(*page) + prefix_size);
+    *page = (struct doc_page){ .first_offset = id % PAGE_IDS,
+                               .prefix_size = prefix_size,
+                               .prefix_capacity = prefix_size,
+                               .expiry_min_ms = TIME_NEVER };
+    if (prefix_size > 0) memcpy(page->prefix, key.data, prefix_size);
+    set_group_count(page, 1, bytes);
+    page->groups[0] = (struct id_group){ 0 };
+    set_page_count(pages, pages->count + 1, bytes);
+    pages->items[pages->count - 1] = (struct numbered_page){ id >> PAGE_BITS, page };
+    return page;
+}
+
+static void free_page(const struct doc_pages *pages, struct doc_page *page, size_t *bytes)
+{
+    set_row_capacity(pages, page, 0, bytes);
+    set_group_count(page, 0, bytes);
+    counted_resize(bytes, (void *)page->columns, page->column_count * sizeof(void *), 0);
+    counted_free(bytes, page, sizeof(*page) + page->prefix_capacity);
+}
+
+void doc_pages_init(struct doc_pages *pages)
+{
+    *pages = (struct doc_pages){ .item_sizes = { [COLUMN_DOC] = sizeof(uint64_t),
+                                                 [COLUMN_KEY] = sizeof(uint32_t),
+                                                 [COLUMN_LENGTH] = sizeof(uint16_t),
+                                                 [COLUMN_FREQUENCY_MAX] = sizeof(uint16_t) } };
+}
+
+void doc_pages_clear(struct doc_pages *pages,
+                     void (*release)(struct search_doc *doc, size_t *bytes), size_t *bytes)
+{
+    for (size_t i = 0; i < pages->count; i++) {
+        struct doc_page *page = pages->items[i].page;
+        for (uint32_t row = 0; row < page->row_count; row++)
+            if (doc_at(page, row) != NULL) release(doc_at(page, row), bytes);
+        free_page(pages, page, bytes);
+    }
+    set_page_count(pages, 0, bytes);
+}
+
+/* ---- Changes ---- */
+
+void doc_row_set(const struct doc_pages *pages, struct doc_row row, unsigned column, uint64_t item,
+                 size_t *bytes)
+{
+    struct doc_page *page = row.page;
+    size_t size = pages->item_sizes[column];
+    if (column_of(page, column) == NULL) {
+        if (item == 0 || page->dropped_columns >> column & 1) return;
+        size_t before = page->column_count, after = MAX(before, (size_t)column + 1);
+        page->columns = (void **)counted_resize(bytes, (void *)page->columns,
+                                                before * sizeof(void *), after * sizeof(void *));
+        for (size_t i = before; i < after; i++) page->columns[i] = NULL;
+        page->column_count = (uint8_t)after;
+        page->columns[column] =
+            memset(counted_alloc(bytes, page->row_capacity * size), 0, page->row_capacity * size);
+    }
+    item_put(page->columns[column], size, row.row, item);
+}
+
+void doc_row_note_expiry(struct doc_row row, time_ms expiry_ms)
+{
+    row.page->expiry_min_ms = MIN(row.page->expiry_min_ms, expiry_ms);
+}
+
+/* Four bytes from `start` on, as a number in their order. A key that ends is followed by zeros. */
+static uint32_t key_head(struct bytes key, size_t start)
+{
+    uint32_t head = 0;
+    for (size_t i = start; i < start + sizeof(head); i++)
+        head = head << 8 | (i < key.size ? (uint8_t)key.data[i] : 0);
+    return head;
+}
+
+static size_t shared_size(const struct doc_page *page, struct bytes key)
+{
+    size_t size = 0, most = MIN((size_t)page->prefix_size, key.size);
+    while (size < most && page->prefix[size] == key.data[size]) size++;
+    return size;
+}
+
+/* The bytes that the keys no longer share move from the prefix into the column. */
+static void shorten_prefix(const struct doc_pages *pages, struct doc_page *page, size_t size,
+                           size_t *bytes)
+{
+    size_t moved = MIN(page->prefix_size - size, sizeof(uint32_t));
+    uint32_t front = key_head(bytes_of(page->prefix, page->prefix_size), size);
+    for (uint32_t row = 0; row < page->row_count; row++) {
+        const void *column = column_of(page, COLUMN_KEY);
+        uint64_t head = column == NULL ? 0 : item_at(column, sizeof(uint32_t), row);
+        doc_row_set(pages, (struct doc_row){ page, row }, COLUMN_KEY, front | head >> 8 * moved,
+                    bytes);
+    }
+    page->prefix_size = (uint8_t)size;
+}
+
+struct doc_row doc_pages_append(struct doc_pages *pages, uint64_t id, struct bytes key,
+                                size_t *bytes)
+{
+    bool has_page = pages->count > 0 && pages->items[pages->count - 1].number == id >> PAGE_BITS;
+    struct doc_page *page =
+        has_page ? pages->items[pages->count - 1].page : add_page(pages, id, key, bytes);
+    size_t shared = shared_size(page, key);
+    if (shared < page->prefix_size) shorten_prefix(pages, page, shared, bytes);
+    if (group_of(page, id) == page->groups) {
+        page->group_at[id / 64 % PAGE_GROUPS] = page->group_count;
+        set_group_count(page, page->group_count + 1, bytes);
+        *group_of(page, id) = (struct id_group){ .first_row = page->row_count };
+    }
+    struct id_group *group = group_of(page, id);
+    ensure(group->rows < bit_of(id));
+    group->rows |= bit_of(id);
+    group->present |= bit_of(id);
+
+    if (page->row_count == page->row_capacity)
+        set_row_capacity(pages, page, MIN(page->row_count * 3u / 2 + 2, PAGE_IDS), bytes);
+    struct doc_row row = { page, page->row_count++ };
+    page->has_gaps |= row.row != id % PAGE_IDS - page->first_offset;
+    page->doc_count++;
+    for (unsigned i = 0; i < page->column_count; i++) doc_row_set(pages, row, i, 0, bytes);
+    doc_row_set(pages, row, COLUMN_KEY, key_head(key, shared), bytes);
+    return row;
+}
+
+void doc_pages_doubt(struct doc_pages *pages, uint64_t id)
+{
+    group_of(find_page(pages, id), id)->doubted |= bit_of(id);
+}
+
+/* It moves at most 2,730 rows, once for half as many removals. */
+static void pack_rows(const struct doc_pages *pages, struct doc_page *page, size_t *bytes)
+{
+    uint16_t kept[PAGE_IDS];
+    uint32_t count = 0;
+    for (uint32_t row = 0; row < page->row_count; row++) {
+        kept[count] = (uint16_t)row;
+        count += doc_at(page, row) != NULL;
+    }
+    ensure(count == page->doc_count);
+    for (unsigned i = 0; i < page->column_count; i++) {
+        void *column = page->columns[i];
+        size_t size = pages->item_sizes[i];
+        for (uint32_t row = 0; column != NULL && row < count; row++)
+            item_put(column, size, row, item_at(column, size, kept[row]));
+    }
+    uint32_t row = 0, group_count = 1;
+    for (unsigned i = 0; i < PAGE_GROUPS; i++) {
+        struct id_group group = page->groups[page->group_at[i]];
+        page->group_at[i] = group.present == 0 ? 0 : (uint8_t)group_count;
+        if (group.present == 0) continue;
+        page->groups[group_count++] =
+            (struct id_group){ group.present, group.present, group.doubted, row };
+        row += count_bits(group.present);
+    }
+    page->row_count = (uint16_t)count;
+    page->has_gaps = true;
+    set_group_count(page, group_count, bytes);
+    set_row_capacity(pages, page, count, bytes);
+}
+
+void doc_pages_remove(struct doc_pages *pages, uint64_t id, size_t *bytes)
+{
+    struct doc_row row = doc_pages_find(pages, id);
+    struct doc_page *page = row.page;
+    ensure(page != NULL);
+    doc_row_set(pages, row, COLUMN_DOC, 0, bytes);
+    group_of(page, id)->present &= ~bit_of(id);
+    group_of(page, id)->doubted &= ~bit_of(id);
+    if (--page->doc_count > 0) {
+        if (page->row_count > page->doc_count * 3 / 2 + ROWS_SLACK) pack_rows(pages, page, bytes);
+        return;
+    }
+    size_t at = find_place(pages, id >> PAGE_BITS);
+    memmove(pages->items + at, pages->items + at + 1,
+            (pages->count - at - 1) * sizeof(*pages->items));
+    free_page(pages, page, bytes);
+    set_page_count(pages, pages->count - 1, bytes);
+}
+
+/* ---- Reading ---- */
+
+static void read_ids(const struct doc_pages *pages, uint64_t from, struct id_batch *batch,
+                     uint32_t count_max)
+{
+    uint32_t count = 0, *offsets = batch->offsets;
+    for (size_t at = find_place(pages, from >> PAGE_BITS); at < pages->count; at++) {
+        uint64_t first = pages->items[at].number << PAGE_BITS, end = first + PAGE_IDS;
+        if (count == 0) batch->base = first;
+        if (end - batch->base > BATCH_SPAN) break;
+        for (uint64_t id = MAX(from, first); id < end; id = (id | 63) + 1) {
+            uint64_t bits = group_of(pages->items[at].page, id)->present & ~(bit_of(id) - 1);
+            uint32_t offset = (uint32_t)(id - id % 64 - batch->base);
+            if (bits == UINT64_MAX && count + 64 <= count_max) {
+                for (uint32_t i = 0; i < 64; i++) offsets[count + i] = offset + i;
+                count += 64;
+                bits = 0;
+            }
+            for (; bits != 0 && count < count_max; bits &= bits - 1)
+                offsets[count++] = offset + (uint32_t)__builtin_ctzll(bits);
+            if (count == count_max) break;
+        }
+        if (count == count_max) break;
+    }
+    batch->count = count;
+}
+
+uint64_t doc_pages_next(const struct doc_pages *pages, uint64_t from)
+{
+    uint32_t offsets[64];
+    struct id_batch batch = { .offsets = offsets };
+    read_ids(pages, from, &batch, 1);
+    return batch.count == 0 ? ID_END : batch_id(batch, 0);
+}
+
+void doc_pages_read(const struct doc_pages *pages, uint64_t from, struct id_batch *batch)
+{
+    read_ids(pages, from, batch, BATCH_MAX);
+}
+
+/* Each size, and pages with and without gaps, get a loop of their own. */
+__attribute__((always_inline)) static inline void gather(const struct doc_pages *pages,
+                                                         unsigned column, size_t size,
+                                                         struct id_batch batch, uint64_t *items)
+{
+    if (batch.count == 0) return;
+    /* Where runs are short, the branch at the end of each costs more than finding each id's page.
+     */
+    if (batch.count < SHORT_RUN * ((batch_last(batch) - batch_id(batch, 0)) / PAGE_IDS)) {
+        const struct doc_pages own = { pages->items, pages->count };
+        for (uint32_t i = 0; i < batch.count; i++) {
+            const struct doc_page *page = find_page(&own, batch_id(batch, i));
+            const void *values = column_of(page, column);
+            items[i] = values == NULL ? common_item(page, column)
+                                      : item_at(values, size,
+                                                row_of(page, batch_id(batch, i), page->has_gaps));
+        }
+        return;
+    }
+    for (uint32_t i = 0; i < batch.count;) {
+        const struct doc_page *found = find_page(pages, batch_id(batch, i));
+        const void *values = column_of(found, column);
+        uint32_t end = page_end(batch, i);
+        if (values == NULL) {
+            for (; i < batch.count && batch.offsets[i] < end; i++)
+                items[i] = common_item(found, column);
+        } else if (found->has_gaps) {
+            for (; i < batch.count && batch.offsets[i] < end; i++)
+                items[i] = item_at(values, size, row_of(found, batch_id(batch, i), true));
+        } else {
+            /* The compiler can keep a copy in registers, whatever is written to the items. */
+            const struct doc_page page = { .first_offset = found->first_offset,
+                                           .row_count = found->row_count };
+            for (; i < batch.count && batch.offsets[i] < end; i++)
+                items[i] = item_at(values, size, row_of(&page, batch_id(batch, i), false));
+        }
+    }
+}
+
+void doc_pages_gather(const struct doc_pages *pages, unsigned column, struct id_batch batch,
+                      uint64_t *items)
+{
+    if (pages->item_sizes[column] == sizeof(uint16_t))
+        gather(pages, column, sizeof(uint16_t), batch, items);
+    else if (pages->item_sizes[column] == sizeof(uint32_t))
+        gather(pages, column, sizeof(uint32_t), batch, items);
+    else
+        gather(pages, column, sizeof(uint64_t), batch, items);
+}
+
+uint32_t doc_pages_keep(const struct doc_pages *pages, struct id_batch batch, time_ms wall_ms,
+                        uint8_t *places, bool *doubts)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < batch.count;) {
+        const struct doc_page *page = find_page(pages, batch_id(batch, i));
+        uint32_t end = page_end(batch, i);
+        if (page == NULL) {
+            while (i < batch.count && batch.offsets[i] < end) i++;
+            continue;
+        }
+        uint64_t expired = page->expiry_min_ms < wall_ms ? UINT64_MAX : 0;
+        const struct id_group *groups = page->groups;
+        for (; i < batch.count && batch.offsets[i] < end; i++) {
+            uint64_t id = batch_id(batch, i);
+            struct id_group group = groups[page->group_at[id / 64 % PAGE_GROUPS]];
+            places[count] = (uint8_t)i;
+            doubts[count] = (group.doubted | expired) >> id % 64 & 1;
+            count += group.present >> id % 64 & 1;
+        }
+    }
+    return count;
+}
+
+void doc_pages_compare_keys(const struct doc_pages *pages, struct id_batch batch, struct bytes key,
+                            bool *are_above)
+{
+    uint64_t heads[BATCH_MAX];
+    doc_pages_gather(pages, COLUMN_KEY, batch, heads);
+    for (uint32_t i = 0; i < batch.count;) {
+        const struct doc_page *page = find_page(pages, batch_id(batch, i));
+        ensure(page != NULL);
+        size_t shared = shared_size(page, key);
+        int64_t most = key_head(key, shared);
+        if (shared < page->prefix_size)
+            most = shared < key.size && (uint8_t)key.data[shared] > (uint8_t)page->prefix[shared]
+                       ? INT64_MAX
+                       : -1;
+        for (uint32_t end = page_end(batch, i); i < batch.count && batch.offsets[i] < end; i++)
+            are_above[i] = (int64_t)heads[i] > most;
+    }
+}
