@@ -99,7 +99,9 @@ class Compose(eirtest.TestCase):
         service = self.services["node-1"]
         stranger = self.place(service, ports, eirtest.free_port(), "staging").start()
         wait_until(lambda: b"has another cluster-name" in stranger.call("CLUSTER", "INFO"))
-        self.assertEqual(len(stranger.call("CLUSTER", "NODES").splitlines()), 1)
+        # A seed is listed in a handshake for a moment, each time that it is tried.
+        flags = {line.split()[2] for line in stranger.call("CLUSTER", "NODES").splitlines()}
+        self.assertEqual(flags - {b"handshake"}, {b"myself,master"})
         self.assertFalse(self.is_healthy(service, stranger))
 
     def test_volumes_without_a_cluster_name_start_and_a_lost_one_is_replaced(self):
