@@ -50,7 +50,8 @@ CONFIG = """
     a: CONFIG SET save "3600 1 60" || a: CONFIG SET save "3600 1 60 10" || a: CONFIG GET save
     a: CONFIG SET save "a b" || a: CONFIG SET save "-1 1" || a: CONFIG SET save "0 1"
     a: CONFIG SET save "1 0" || a: CONFIG SET save "1 -1" || a: CONFIG SET save ""
-    a: CONFIG GET slave* || a: CONFIG GET replica* || a: CONFIG GET slave-priority
+    a: CONFIG GET slave* || a: CONFIG GET slave-priority
+    a: CONFIG GET replica[^-]* || a: CONFIG GET replica-[^r]* || a: CONFIG GET replica-read-*
     a: CONFIG GET slave-priority replica-priority
     a: CONFIG SET slave-priority 5 replica-priority 6 || a: CONFIG SET slave-priority 5
     a: CONFIG GET replica-priority || a: CONFIG SET replica-priority 100
