@@ -136,6 +136,7 @@ struct deep {
     node_set bad_replicas; /* the fault under way must disturb only the clients of these */
     time_ms failover_ms;      /* when an operator has last ordered one; 0: never */
     time_ms slow_metadata_ms; /* when the last slow save of a metadata file ends */
+    time_ms metadata_save_ms; /* if a script sets it, each such save takes so long */
     struct list wires;
     struct buffer wires_by_number; /* struct wire *; NULL: it has ended */
     struct deep_node nodes[DEEP_NODES_MAX];

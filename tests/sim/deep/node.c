@@ -133,6 +133,10 @@ static void job_later(struct deep *deep, struct deep_node *shell, struct node_jo
     unsigned one_in = job->queue == QUEUE_CONF ? 8 : job->queue == QUEUE_METADATA ? 40 : 200;
     bool is_slow = !deep->options.has_quick_disks && prng_chance(&deep->prng, 1, one_in);
     time_ms in_ms = prng_between(&deep->prng, 0, is_slow ? 2000 : 20);
+    if (job->queue == QUEUE_METADATA && deep->metadata_save_ms > 0) {
+        is_slow = true;
+        in_ms = deep->metadata_save_ms;
+    }
     if (is_slow && job->queue == QUEUE_METADATA)
         deep->slow_metadata_ms = MAX(deep->slow_metadata_ms, deep->now_ms + in_ms);
     list_append(&shell->queues[job->queue], &job->link);

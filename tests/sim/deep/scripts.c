@@ -848,6 +848,15 @@ static void lost_commit(struct deep *deep, struct episode *episode)
         deep_violate(deep, "no recovery: n%u neither rescues nor abandons the group", third);
 }
 
+/* A planned failover, whose promotion takes the voters longer to save than a lease lasts. */
+static void slow_promotion(struct deep *deep, struct episode *episode)
+{
+    deep->metadata_save_ms = 2000;
+    harm_apply(deep, HARM_FAILOVER, draw_replica(deep, episode->primary, 0));
+    deep_run(deep, 4500);
+    deep->metadata_save_ms = 0;
+}
+
 /* ---- the table ---- */
 
 #define CONSENSUS   .has_consensus = true
@@ -894,6 +903,9 @@ const struct script scripts[] = {
     { { "late-list", late_list }, { CONSENSUS, .shares = true, .shards = 1, .replicas = 2 } },
     { { "lost-commit", lost_commit }, { CONSENSUS, .has_aof = true, .shards = 1, .replicas = 2 } },
     { { "undecided-source", fault_undecided_source }, { CONSENSUS, .has_queries = true } },
+    { { "slow-promotion", slow_promotion },
+      { CONSENSUS, .has_queries = true, .shards = 1, .replicas = 2 } },
+    { { "slow-sole-voter", slow_promotion }, { CONSENSUS, .has_queries = true, .shards = 1 } },
     { { "key-on-both-nodes", fault_key_on_both_nodes }, { .has_queries = true } },
     { { "healed-after-probe", fault_healed_after_probe }, { .has_queries = true } },
     { { "unheard-publisher", fault_unheard_publisher },
