@@ -212,7 +212,10 @@ static bool read_vector(struct key_reading *reading, const struct json_value *ar
         if (!json_cursor_next(&cursor, &element)) ensure_unreachable();
         if (json_value_type(&element) != JSON_NUMBER)
             return refuse(reading, "has a vector with an element that is not a number");
-        vector_element_write(options->type, read_element(reading, &element), elements + at);
+        if (!vector_element_write(options->type, read_element(reading, &element), elements + at))
+            return refuse(reading, options->type == VECTOR_INT8
+                                       ? "has an element that is no integer from -128 to 127"
+                                       : "has an element that is no integer from 0 to 255");
     }
     if (!vector_is_finite(options->type, bytes_of(elements, size)))
         return refuse(reading, "has a vector with a number that is too large for its type");

@@ -15,7 +15,8 @@
 #define DEFAULT_EPSILON         0.01
 
 static const char *const type_names[] = { "TEXT", "TAG", "NUMERIC", "VECTOR", "GEO", NULL };
-static const char *const element_names[] = { "FLOAT32", "FLOAT64", "BFLOAT16", "FLOAT16", NULL };
+static const char *const element_names[] = { "FLOAT32", "FLOAT64", "BFLOAT16", "FLOAT16",
+                                             "INT8",    "UINT8",   NULL };
 static const char *const metric_names[] = { "L2", "IP", "COSINE", NULL };
 /* In the order of the bits of enum search_index_flag. */
 static const char *const index_flag_names[] = { "NOOFFSETS", "NOHL",          "NOFIELDS",

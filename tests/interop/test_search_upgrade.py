@@ -180,6 +180,12 @@ class Upgrade(planner.PlannerCase):
                                     replicaof=("127.0.0.1", primary.port))
         wait_until(lambda: primary.client().info("replication")["connected_slaves"] == "1")
         self.assertIn(REFUSAL, str(ask(primary, *NEW[0])))
+        primary.call("FT.CREATE", "old", "SCHEMA", "t", "TEXT")
+        for start in "FT.CREATE bytes SCHEMA", "FT.ALTER old SCHEMA ADD":
+            for kind in "INT8", "UINT8":
+                words = "%s v VECTOR FLAT 6 TYPE %s DIM 2 DISTANCE_METRIC L2" % (start, kind)
+                self.assertRegex(str(ask(primary, *words.split())), REFUSAL + ".*" + kind)
+        primary.call("FT.DROPINDEX", "old")
         replica.stop()
         replica.program = primary.program
         replica.start()

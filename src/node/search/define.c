@@ -55,6 +55,20 @@ static bool is_common_language(const char *name)
     return arguments_find_keyword(bytes_text(name), names) >= 0;
 }
 
+/* Only for 0.6 */
+static bool has_common_vectors(const struct node *node, const struct search_definition *definition,
+                               struct search_error *error)
+{
+    for (size_t i = 0; i < definition->field_count; i++) {
+        const struct search_field *field = &definition->fields[i];
+        if (field->type == FIELD_VECTOR && vector_has_integers(field->vector.type) &&
+            !copies_are_upgraded(node))
+            return search_fail(error, "%s%s", error_search_needs_upgrade,
+                               search_vector_type_name(field->vector.type));
+    }
+    return true;
+}
+
 /* A replica is not asked, and drops a definition that it cannot read. */
 static bool suits_all_nodes(const struct node *node, const struct search_definition *definition,
                             struct search_error *error)
@@ -64,7 +78,7 @@ static bool suits_all_nodes(const struct node *node, const struct search_definit
         return search_fail(error, "%sKEEPACCENTS", error_search_needs_upgrade);
     if (!is_common_language(definition->words.name) && (is_mixed || analyzers_differ(node)))
         return search_fail(error, "%s", error_language_not_everywhere);
-    return true;
+    return has_common_vectors(node, definition, error);
 }
 
 struct search_definition *index_definition_create(const struct call *call,
@@ -104,6 +118,10 @@ static enum change_outcome alter(struct call *call, struct index_change *change)
     struct search_definition *definition = search_definition_alter(
         catalog_definition(entry), call->argv + 2, call->argc - 2, &change->error);
     if (definition == NULL) return CHANGE_REFUSED;
+    if (!has_common_vectors(node_of(call), definition, &change->error)) {
+        search_definition_destroy(definition);
+        return CHANGE_REFUSED;
+    }
     catalog_redefine(index_catalog(call), entry, definition);
     return made(call, entry);
 }

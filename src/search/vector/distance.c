@@ -44,6 +44,7 @@ bool vector_is_finite(enum vector_type type, struct bytes vector)
         [VECTOR_BFLOAT16] = 0x7f807f807f807f80,
         [VECTOR_FLOAT16] = 0x7c007c007c007c00,
     };
+    if (vector_has_integers(type)) return true;
     ensure(vector.size % vector_element_size(type) == 0);
     uint64_t mask = exponents[type], lowest = mask & ~(mask << 1), signs = mask + lowest;
     uint64_t word, carries = 0;
@@ -71,10 +72,14 @@ static uint16_t narrow(double value, int fraction_bits)
     return (uint16_t)(sign | (((unsigned)(exponent + bias - 1) << fraction_bits) + digits));
 }
 
-void vector_element_write(enum vector_type type, double value, char *element)
+bool vector_element_write(enum vector_type type, double value, char *element)
 {
     ensure(!isnan(value));
-    if (type == VECTOR_FLOAT64) {
+    if (vector_has_integers(type)) {
+        double min = type == VECTOR_INT8 ? INT8_MIN : 0;
+        if (value != trunc(value) || value < min || value > min + UINT8_MAX) return false;
+        *element = (char)(int)value;
+    } else if (type == VECTOR_FLOAT64) {
         memcpy(element, &value, sizeof(value));
     } else if (type == VECTOR_FLOAT32) {
         float single = (float)value;
@@ -83,6 +88,7 @@ void vector_element_write(enum vector_type type, double value, char *element)
         uint16_t bits = narrow(value, type == VECTOR_FLOAT16 ? 10 : 7);
         memcpy(element, &bits, sizeof(bits));
     }
+    return true;
 }
 
 /* --- distances --- */

@@ -5,18 +5,32 @@
 #include "base/bytes.h"
 
 /* Elements are little-endian, and need no alignment. */
-enum vector_type { VECTOR_FLOAT32, VECTOR_FLOAT64, VECTOR_BFLOAT16, VECTOR_FLOAT16 };
+enum vector_type {
+    VECTOR_FLOAT32,
+    VECTOR_FLOAT64,
+    VECTOR_BFLOAT16,
+    VECTOR_FLOAT16,
+    VECTOR_INT8,
+    VECTOR_UINT8,
+};
 enum vector_metric { METRIC_L2, METRIC_IP, METRIC_COSINE };
+
+static inline bool vector_has_integers(enum vector_type type)
+{
+    return type == VECTOR_INT8 || type == VECTOR_UINT8;
+}
 
 static inline size_t vector_element_size(enum vector_type type)
 {
+    if (vector_has_integers(type)) return 1;
     return type == VECTOR_FLOAT64 ? 8 : type == VECTOR_FLOAT32 ? 4 : 2;
 }
 
 /* Whether no element is NaN or infinite. Only such vectors have meaningful distances. */
 bool vector_is_finite(enum vector_type type, struct bytes vector);
-/* Writes the nearest number that the type has, which is infinite if `value` is too large. */
-void vector_element_write(enum vector_type type, double value, char *element);
+/* Writes the nearest number that the type has, which is infinite if `value` is too large. False: a
+ * type of integers lacks it. Rounding would turn a vector of floats into zeros, unnoticed. */
+bool vector_element_write(enum vector_type type, double value, char *element);
 
 typedef double (*distance_sum)(const char *a, const char *b, size_t dimension);
 

@@ -10,7 +10,22 @@
 #ifndef EIR_SEARCH_VECTOR_DISTANCE_LOOP_H
 #define EIR_SEARCH_VECTOR_DISTANCE_LOOP_H
 
+#include "search/limits.h"
 #include "search/vector/distance_sums.h"
+
+/* Integers have the same sum in any order, so the compiler vectorizes this loop by itself. */
+TARGET DISTANCE_INLINE double sum_integers(enum vector_type type, bool of_differences,
+                                           const char *a, const char *b, size_t count)
+{
+    static_assert(SEARCH_DIMENSION_MAX <= INT32_MAX / (UINT8_MAX * UINT8_MAX));
+    int32_t sum = 0;
+    for (size_t i = 0; i < count; i++) {
+        int16_t x = vector_integer_at(type, a, i), y = vector_integer_at(type, b, i);
+        if (of_differences) x = y = (int16_t)(x - y);
+        sum += x * y;
+    }
+    return sum;
+}
 
 TARGET DISTANCE_INLINE lanes accumulate(enum vector_type type, bool of_differences, const char *a,
                                         const char *b, lanes sum)
@@ -23,6 +38,7 @@ TARGET DISTANCE_INLINE lanes accumulate(enum vector_type type, bool of_differenc
 TARGET DISTANCE_INLINE double sum_lanes(enum vector_type type, bool of_differences, const char *a,
                                         const char *b, size_t count)
 {
+    if (vector_has_integers(type)) return sum_integers(type, of_differences, a, b, count);
     const size_t width = sizeof(lanes) / (type == VECTOR_FLOAT64 ? sizeof(double) : sizeof(float));
     const size_t step = width * vector_element_size(type);
     /* Four sums are independent of each other, so their additions overlap in the processor. */

@@ -6,7 +6,7 @@
 
 #include "search/vector/distance.h"
 
-#define VECTOR_TYPE_COUNT 4
+#define VECTOR_TYPE_COUNT 6
 
 struct distance_sums {
     const char *name;
@@ -44,8 +44,14 @@ DISTANCE_INLINE float float_of_half(uint16_t half)
     return float_of_bits(sign | ((rest << 13) + (bias_change << 23)));
 }
 
+DISTANCE_INLINE int16_t vector_integer_at(enum vector_type type, const char *elements, size_t index)
+{
+    return (int16_t)(type == VECTOR_INT8 ? (int8_t)elements[index] : (uint8_t)elements[index]);
+}
+
 DISTANCE_INLINE double vector_element_at(enum vector_type type, const char *elements, size_t index)
 {
+    if (vector_has_integers(type)) return vector_integer_at(type, elements, index);
     if (type == VECTOR_FLOAT64) {
         double value;
         memcpy(&value, elements + index * sizeof(value), sizeof(value));
@@ -87,11 +93,14 @@ DISTANCE_INLINE double sum_elements(enum vector_type type, bool of_differences, 
     DISTANCE_SUMS_OF_TYPE(target, sum, VECTOR_FLOAT64, f64)                                        \
     DISTANCE_SUMS_OF_TYPE(target, sum, VECTOR_BFLOAT16, bf16)                                      \
     DISTANCE_SUMS_OF_TYPE(target, sum, VECTOR_FLOAT16, f16)                                        \
+    DISTANCE_SUMS_OF_TYPE(target, sum, VECTOR_INT8, i8)                                            \
+    DISTANCE_SUMS_OF_TYPE(target, sum, VECTOR_UINT8, u8)                                           \
     const struct distance_sums distance_##set = {                                                  \
         .name = #set,                                                                              \
-        .products = { products_f32, products_f64, products_bf16, products_f16 },                   \
+        .products = { products_f32, products_f64, products_bf16, products_f16, products_i8,        \
+                      products_u8 },                                                               \
         .squared_differences = { differences_f32, differences_f64, differences_bf16,               \
-                                 differences_f16 },                                                \
+                                 differences_f16, differences_i8, differences_u8 },                \
     }
 /* clang-format on */
 

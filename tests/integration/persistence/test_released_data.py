@@ -115,6 +115,16 @@ class Samples(eirtest.TestCase):
                 self.assertEqual(server.call("FT.SEARCH", "i", word, "NOCONTENT"),
                                  [1, word.encode()])
 
+    def test_indexes_of_integer_vectors_keep_their_types(self):
+        for name, appendonly in ("snapshot", "no"), ("aof", "yes"):
+            server = self.new_server(appendonly=appendonly)
+            self.copy_into(server, os.path.join(SAMPLES, "integer-vectors", name))
+            server.start()
+            for field, distance in ("signed", b"5"), ("unsigned", b"65029"):
+                self.assertEqual(
+                    server.call("FT.SEARCH", "i", "*=>[KNN 1 @%s $v AS d]" % field, "PARAMS", 2,
+                                "v", b"\0\0", "RETURN", 1, "d"), [1, b"k", [b"d", distance]])
+
     def test_the_cache_file_of_graphs_is_taken(self):
         server = self.new_server()
         self.copy_into(server, os.path.join(SAMPLES, "search", "graphs"))

@@ -99,7 +99,7 @@ static const char *const refused[][2] = {
     { "i SCHEMA v VECTOR FLAT 1 TYPE FLOAT32", "TYPE: a value is missing" },
     { "i SCHEMA v VECTOR FLAT 2 DIM 32769", "from 1 to 32768" },
     { "i SCHEMA v VECTOR FLAT 2 M 4", "Unknown argument `M` (argument 7)" },
-    { "i SCHEMA v VECTOR FLAT 2 TYPE INT8", "`INT8` is not supported" },
+    { "i SCHEMA v VECTOR FLAT 2 TYPE INT4", "`INT4` is not supported" },
     { "i FILTER @a>@b+ SCHEMA t TEXT", "Syntax error at offset 6" },
     { "i FILTER oak(@t) SCHEMA t TEXT", "Unknown function name 'oak'" },
     { "i LANGUAGE chinese SCHEMA t TEXT", "Invalid language `chinese`" },

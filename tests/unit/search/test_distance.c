@@ -1,6 +1,7 @@
 /* Distances between vectors: each instruction set against the scalar code, and that against known
  * values. tools/builds runs this file for NEON too. */
 #include "base/prng.h"
+#include "search/limits.h"
 #include "search/vector/code_products.h"
 #include "search/vector/distance_sums.h"
 
@@ -41,8 +42,9 @@ TEST_LOOP(each_set_agrees_with_the_scalar_code_at_every_length_and_alignment, 0,
         char x[DIMENSION_LIMIT * 8], y[DIMENSION_LIMIT * 8];
         size_t each = vector_element_size(_i), size = count * each;
         for (size_t at = 0; at < size; at += each) {
-            vector_element_write(_i, (double)prng_below(&prng, 201) - 100, x + at);
-            vector_element_write(_i, (double)prng_below(&prng, 201) - 100, y + at);
+            double min = _i == VECTOR_UINT8 ? 0 : INT8_MIN;
+            ck_assert(vector_element_write(_i, min + (double)prng_below(&prng, 256), x + at) &&
+                      vector_element_write(_i, min + (double)prng_below(&prng, 256), y + at));
         }
         double product = distance_scalar.products[_i](x, y, count);
         double difference = distance_scalar.squared_differences[_i](x, y, count);
@@ -60,7 +62,7 @@ TEST_LOOP(each_set_agrees_with_the_scalar_code_at_every_length_and_alignment, 0,
     }
 }
 
-TEST_LOOP(fractions_differ_only_by_rounding, 0, VECTOR_TYPE_COUNT)
+TEST_LOOP(fractions_differ_only_by_rounding, 0, VECTOR_INT8)
 {
     enum { COUNT = 1539 };
     static char a[COUNT * 8], b[COUNT * 8];
@@ -78,6 +80,21 @@ TEST_LOOP(fractions_differ_only_by_rounding, 0, VECTOR_TYPE_COUNT)
         ck_assert_double_eq_tol(set->products[_i](a, b, COUNT), product, slack * product);
         ck_assert_double_eq_tol(set->squared_differences[_i](a, b, COUNT), difference,
                                 slack * difference);
+    }
+}
+
+TEST(the_longest_vectors_of_integers_have_exact_sums)
+{
+    static char lowest[SEARCH_DIMENSION_MAX], highest[SEARCH_DIMENSION_MAX];
+    const size_t count = SEARCH_DIMENSION_MAX;
+    EACH_SET(set)
+    {
+        memset(lowest, 0x80, count);
+        memset(highest, 0x7f, count);
+        ck_assert(set->squared_differences[VECTOR_INT8](lowest, highest, count) == 65025.0 * count);
+        ck_assert(set->products[VECTOR_INT8](lowest, highest, count) == -16256.0 * count);
+        memset(highest, 0xff, count);
+        ck_assert(set->products[VECTOR_UINT8](highest, highest, count) == 65025.0 * count);
     }
 }
 
@@ -134,7 +151,7 @@ TEST_LOOP(every_number_of_16_bits_is_read_written_and_rounded, VECTOR_BFLOAT16, 
     ck_assert_uint_eq(narrowed(VECTOR_FLOAT16, 65520), 0x7c00);
 }
 
-TEST_LOOP(an_infinity_is_found_at_every_place, 0, VECTOR_TYPE_COUNT)
+TEST_LOOP(an_infinity_is_found_at_every_place, 0, VECTOR_INT8)
 {
     static const double largest[] = { FLT_MAX, DBL_MAX, 0x1.fep127, 65504 };
     size_t each = vector_element_size(_i);
@@ -171,6 +188,10 @@ static const struct {
     double a[2], b[2], distance;
 } known[] = {
     { VECTOR_FLOAT32, METRIC_L2, { 1, 0 }, { 4, 4 }, 25 },
+    { VECTOR_INT8, METRIC_L2, { -128, 0 }, { 127, 1 }, 65026 },
+    { VECTOR_UINT8, METRIC_IP, { 255, 2 }, { 200, 3 }, -51005 },
+    { VECTOR_INT8, METRIC_COSINE, { -1, 0 }, { 3, 4 }, 1 + 0.6f },
+    { VECTOR_UINT8, METRIC_COSINE, { 0, 0 }, { 3, 4 }, 1 },
     { VECTOR_FLOAT16, METRIC_L2, { 60000, 0 }, { -60000, 0 }, 1.44e10f },
     { VECTOR_BFLOAT16, METRIC_IP, { 1, 2 }, { 3, 0.5 }, -3 },
     { VECTOR_FLOAT32, METRIC_COSINE, { 1, 0 }, { 3, 4 }, 1 - 0.6f },
