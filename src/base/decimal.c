@@ -8,6 +8,8 @@
 #include "base/decimal.h"
 
 #include "base/ensure.h"
+#include <math.h>
+#include <stdio.h>
 
 struct wide {
     uint64_t digits;
@@ -180,4 +182,19 @@ void decimal_of(double value, struct decimal *decimal)
     int places = digits_of(scaled, upper, upper.digits - lower.digits, decimal);
     decimal->exponent = decimal->count + places - ten;
     while (decimal->count > 1 && decimal->digits[decimal->count - 1] == '0') decimal->count--;
+}
+
+size_t decimal_print_general(double value, unsigned digits, char text[DECIMAL_FIXED_MAX])
+{
+    static const double tens[] = { 1e-4, 1e-3, 1e-2, 1e-1, 1e0, 1e1,  1e2,  1e3,  1e4,
+                                     1e5,  1e6,  1e7,  1e8,  1e9, 1e10, 1e11, 1e12, 1e13 };
+    ensure(digits >= 1 && digits <= 14);
+    unsigned passed = 0;
+    while (passed < digits + 4 && fabs(value) >= tens[passed]) passed++;
+    /* These have an exponent, or no places. */
+    if (passed == 0 || passed == digits + 4)
+        return (size_t)snprintf(text, DECIMAL_FIXED_MAX, "%.*g", (int)digits, value);
+    size_t size = decimal_print_fixed(value, digits + 4 - passed, text);
+    while (text[size - 1] == '0') size--;
+    return size - (text[size - 1] == '.');
 }

@@ -21,5 +21,7 @@ void decimal_of(double value, struct decimal *decimal);
  * is no terminator. The largest double has 309 digits before the point. */
 #define DECIMAL_FIXED_MAX 330
 size_t decimal_print_fixed(double value, unsigned places, char text[DECIMAL_FIXED_MAX]);
+/* Likewise what "%.*g" gives, for 1 to 14 digits. */
+size_t decimal_print_general(double value, unsigned digits, char text[DECIMAL_FIXED_MAX]);
 
 #endif

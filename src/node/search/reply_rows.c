@@ -3,6 +3,7 @@
  * The rows are written in slices, into an output of their own, since the client may get an error
  * instead. Their size has a limit, because RETURN can name one large value many times. So has the
  * number of their values, because a missing one takes time too. */
+#include "base/decimal.h"
 #include "base/error_text.h"
 #include "base/number.h"
 #include "engine/wait/yield.h"
@@ -47,6 +48,7 @@ struct result_page {
     time_ms wall_ms; /* of the query's moment */
     bool is_flat;
     bool has_all_matches;          /* of a JSON path, as an array: from dialect 3 on */
+    bool reads_keys;               /* some value comes from them */
     bool has_all_fields;           /* of a hash, after the columns */
     struct result_column *columns; /* owned */
     size_t column_count;
@@ -136,6 +138,10 @@ static void plan_columns(struct result_page *page)
     for (size_t i = 0; i < request->returned_count; i++)
         add_column(page, request->returned[i].identifier, request->returned[i].name);
     if (request->returned_count == 0) add_default_columns(page);
+    page->reads_keys = page->has_all_fields || page->highlighter != NULL;
+    for (size_t i = 0; i < page->column_count; i++)
+        page->reads_keys |=
+            page->columns[i].kind == COLUMN_FIELD || page->columns[i].kind == COLUMN_PATH;
 }
 
 /* ---- Values. Each function returns the number of pairs that it has written ---- */
@@ -150,10 +156,11 @@ static bool goes_on(struct result_page *page)
 
 static void write_distance(struct call *call, double distance)
 {
+    char text[DECIMAL_FIXED_MAX];
     if (fabs(distance) < 1e15 && distance == trunc(distance))
         resp_bulk_integer(call->writer, (int64_t)distance);
     else
-        resp_bulk_format(call->writer, "%.12g", distance);
+        reply_bytes(call, bytes_of(text, decimal_print_general(distance, 12, text)));
 }
 
 static void write_marked(struct result_page *page, const struct search_field *field,
@@ -288,7 +295,7 @@ static void write_content(struct result_page *page, const struct search_row *row
     struct resp_writer *writer = page->call->writer;
     struct output_mark mark = resp_begin(writer);
     size_t count = 0;
-    if (page->definition->is_json)
+    if (page->definition->is_json && page->reads_keys)
         page->path_work +=
             json_work_allowed(json_document_size(entry_value(entry))) - json_work_allowed(0);
     if (page->highlighter != NULL) {
@@ -358,10 +365,9 @@ static bool write_row(struct result_page *page, const struct search_row *row)
     struct call *call = page->call;
     const struct search_request *request = page->request;
     const struct entry *entry = NULL;
-    if (request->has_sort_keys || request->has_content) {
+    if (request->has_sort_keys || page->reads_keys) {
         /* A key whose content is sent counts as read, so eviction sees that it is in use. */
-        entry =
-            search_scope_find(page->scope, row->key, request->has_content ? call->access : NULL);
+        entry = search_scope_find(page->scope, row->key, page->reads_keys ? call->access : NULL);
         if (entry == NULL) return false;
     }
     if (!page->is_flat) reply_map(call, 1 + search_request_row_width(request));

@@ -300,6 +300,12 @@ static void expect_fixed(double value)
         snprintf(expected, sizeof(expected), "%.*f", (int)places[i], value);
         if (strcmp(text, expected) != 0) ck_abort_msg("%a: %s, not %s", value, text, expected);
     }
+    for (unsigned digits = 1; digits <= 14; digits++) {
+        char text[DECIMAL_FIXED_MAX + 1], expected[DECIMAL_FIXED_MAX + 1];
+        text[decimal_print_general(value, digits, text)] = 0;
+        snprintf(expected, sizeof(expected), "%.*g", (int)digits, value);
+        if (strcmp(text, expected) != 0) ck_abort_msg("%a: %s, not %s", value, text, expected);
+    }
 }
 
 START_TEST(fixed_places_print_as_printf_prints_them)
@@ -311,6 +317,10 @@ START_TEST(fixed_places_print_as_printf_prints_them)
         expect_fixed(-edges[i]);
         expect_fixed(nextafter(edges[i], 0));
         expect_fixed(nextafter(edges[i], INFINITY));
+    }
+    for (int power = -6; power < 16; power++) {
+        expect_fixed(pow(10, power));
+        expect_fixed(nextafter(pow(10, power), 0));
     }
     for (int shift = 0; shift < 20; shift++) /* ties */
         for (int i = 0; i < 100; i++) expect_fixed(ldexp(i, -shift));
