@@ -287,6 +287,8 @@ static void fetch_from_batch(struct search_matches *matches, int64_t *work)
         matches->fetched[i] =
             (struct search_match){ .doc = docs[i],
                                    .score = batch->scores != NULL ? batch->scores[at + i] : 0 };
+    for (uint32_t i = 0; matches->knn != NULL && i < count; i++)
+        vector_scan_prefetch(matches->knn, batch_id(batch->ids, at + i));
     matches->batch_at += count;
     matches->fetched_at = 0;
     matches->fetched_count = count;

@@ -9,6 +9,7 @@
 
 /* The first round is so wide that too few matches are this many standard deviations away. */
 #define WIDTH_DEVIATIONS 3
+#define MEASURED_MAX     16
 
 struct near_match {
     uint64_t id;
@@ -147,34 +148,44 @@ static void keep_hit(struct nearest *nearest, struct vector_hit hit, size_t want
     nearest->hit_count = MIN(nearest->hit_count + 1, wanted_count);
 }
 
-static void measure(struct nearest *nearest, const struct nearest_query *query, size_t rank,
-                    int64_t *work)
+static void measure(struct nearest *nearest, const struct nearest_query *query, const uint64_t *ids,
+                    size_t count, int64_t *work)
 {
     const struct iterator_context *context = &query->plan->context;
-    struct vector_hit hit = { .id = vector_scan_candidate_id(query->vectors, rank, work) };
-    const struct search_doc *doc = doc_table_doc(&context->index->docs, context->snapshot, hit.id);
-    if (doc == NULL) return;
-    __builtin_prefetch(doc);
-    if (!vector_scan_distance(query->vectors, hit.id, &hit.distance, work)) return;
-    *work -= 15;
-    if (doc_table_sees(&context->index->docs, context->snapshot, doc) &&
-        doc_filter_admits(query->filter, doc))
-        keep_hit(nearest, hit, query->wanted_count);
+    const struct search_doc *docs[MEASURED_MAX];
+    for (size_t i = 0; i < count; i++) vector_scan_prefetch(query->vectors, ids[i]);
+    for (size_t i = 0; i < count; i++) {
+        docs[i] = doc_table_doc(&context->index->docs, context->snapshot, ids[i]);
+        __builtin_prefetch(docs[i]);
+    }
+    for (size_t i = 0; i < count; i++) {
+        struct vector_hit hit = { .id = ids[i] };
+        if (docs[i] == NULL || !vector_scan_distance(query->vectors, hit.id, &hit.distance, work))
+            continue;
+        *work -= 15;
+        if (doc_table_sees(&context->index->docs, context->snapshot, docs[i]) &&
+            doc_filter_admits(query->filter, docs[i]))
+            keep_hit(nearest, hit, query->wanted_count);
+    }
 }
 
+/* Several are measured together, so that their waits for memory overlap. */
 static bool measure_candidates(struct nearest *nearest, const struct nearest_query *query,
                                int64_t *work)
 {
-    size_t wanted_count = query->wanted_count;
+    size_t wanted_count = query->wanted_count, end = vector_scan_candidate_count(query->vectors);
     if (nearest->hits == NULL)
         nearest->hits = memory_alloc((wanted_count + 1) * sizeof(*nearest->hits));
-    while (nearest->at < vector_scan_candidate_count(query->vectors)) {
-        size_t rank = nearest->at++;
-        if (nearest->matches != NULL && !nearest->matches[rank]) continue;
-        if (nearest->hit_count == wanted_count && vector_scan_candidate_min(query->vectors, rank) >
-                                                      nearest->hits[wanted_count - 1].distance)
-            continue;
-        measure(nearest, query, rank, work);
+    while (nearest->at < end) {
+        uint64_t ids[MEASURED_MAX];
+        size_t count = 0, lack = wanted_count - nearest->hit_count;
+        size_t count_max = lack > 0 ? MIN(lack, (size_t)MEASURED_MAX) : MEASURED_MAX;
+        double max = lack > 0 ? INFINITY : nearest->hits[wanted_count - 1].distance;
+        for (; count < count_max && nearest->at < end; nearest->at++)
+            if ((nearest->matches == NULL || nearest->matches[nearest->at]) &&
+                !(vector_scan_candidate_min(query->vectors, nearest->at) > max))
+                ids[count++] = vector_scan_candidate_id(query->vectors, nearest->at, work);
+        measure(nearest, query, ids, count, work);
         if (*work <= 0) return false;
     }
     return true;

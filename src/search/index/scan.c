@@ -258,11 +258,14 @@ static bool score_rows(struct search_scan *scan, int64_t *work)
 static bool measure_rows(struct search_scan *scan, int64_t *work)
 {
     size_t count = scan->request->distance_count;
+    const struct query_vector *known = is_nearest_first(scan->request) ? &scan->request->knn : NULL;
     while (count > 0 && scan->measured_count < search_scan_row_count(scan)) {
         struct ranked_row *row = &scan->ranked.rows[scan->request->offset + scan->measured_count++];
         row->distances = memory_alloc(count * sizeof(double));
         for (size_t i = 0; i < count; i++)
-            row->distances[i] = matches_distance(&scan->matches, row->doc, i, work);
+            row->distances[i] = scan->request->distances[i] == known
+                                    ? row->number
+                                    : matches_distance(&scan->matches, row->doc, i, work);
         if (--*work <= 0) return false;
     }
     return true;

@@ -1,16 +1,18 @@
-/* The dot product of two codes (codes.h), by the vector instructions that this processor has. It is
- * a sum of integers, so all instruction sets give the same result. */
+/* The dot product of a code's elements and a plane of another code (codes.h), by the vector
+ * instructions that this processor has. It is a sum of integers, so all sets give one result. */
 #ifndef EIR_SEARCH_VECTOR_CODE_PRODUCTS_H
 #define EIR_SEARCH_VECTOR_CODE_PRODUCTS_H
 
 #include "base/units.h"
 
-/* A code's count of elements is a multiple of this. */
-#define CODE_STEP 16
-/* No element is -128, so each can be negated, and two products fit into 16 bits. */
-#define CODE_ELEMENT_MAX 127
+/* The size of a plane is a multiple of this. */
+#define PLANE_STEP 4
+/* So many bytes after the elements may be read. */
+#define ELEMENTS_PADDING 64
 
-typedef int32_t (*code_product)(const int8_t *a, const int8_t *b, size_t count);
+/* Byte i of the plane has the unsigned factor of element i in its low four bits, and that of
+ * element size + i in the others. */
+typedef int32_t (*code_product)(const int8_t *elements, const uint8_t *plane, size_t size);
 
 /* Returns the loops that this processor can run, the fastest for rank 0. NULL follows the last. */
 code_product code_product_at(size_t rank);

@@ -14,6 +14,8 @@
 #define ROUNDER 0x1.8p23f
 /* The margin of an estimate, in standard deviations. */
 #define MARGIN_DEVIATIONS 4
+/* A code's count of elements is a multiple of this. */
+#define CODE_STEP 16
 
 /* Every query makes a code, and compilers vectorize no sums of floats by themselves. */
 #define LANE_COUNT 4
@@ -32,7 +34,11 @@ void code_space_init(struct code_space *space, struct vector_space vectors)
     *space = (struct code_space){
         .vectors = vectors,
         .count = count,
-        .size = sizeof(struct vector_code) + count,
+        .size = sizeof(struct vector_code) + count + ELEMENTS_PADDING,
+        .plane_size = (vectors.dimension + 2 * PLANE_STEP - 1) / (2 * PLANE_STEP) * PLANE_STEP,
+        /* A gap that is trusted by the coarse plane must be so by both. */
+        .error_share =
+            MAX(1 / (float)vectors.dimension, (float)CODE_TRUST_SQUARED / COARSE_TRUST_SQUARED),
         .factor = vectors.metric == METRIC_L2 ? 1 : 0.5f,
         .product = code_product_at(0),
         .center = memory_alloc_zero(count * sizeof(float)),
@@ -111,8 +117,14 @@ void code_write(const struct code_space *space, struct vector vector, struct vec
         ((octets *)code->elements)[i] = __builtin_convertvector((integers)rounded, octets);
     }
     code->scale = scale;
-    code->square =
-        scale * scale * (float)space->product(code->elements, code->elements, space->count);
+    int32_t sum = 0, square = 0;
+    for (size_t i = 0; i < space->count; i++) {
+        sum += code->elements[i];
+        square += code->elements[i] * code->elements[i];
+    }
+    memset(code->elements + space->count, 0, ELEMENTS_PADDING);
+    code->sum = sum;
+    code->square = scale * scale * (float)square;
     code->error = add_lanes(errors) + ERROR_SHARE_MIN * code->square;
     code->offset = space->vectors.metric == METRIC_IP ? (1 - whole_square) / 2 : 0;
 }
@@ -125,14 +137,52 @@ bool code_is_valid(const struct code_space *space, const struct vector_code *cod
            memchr(code->elements, -CODE_ELEMENT_MAX - 1, space->count) == NULL;
 }
 
+/* An element e is taken for g = (e | 15) - 7.5 by the coarse plane. The gap from a point p is then
+ * |p - g|^2 - |e - g|^2, but for a term that is 0 on average for bell-shaped data. The plane's
+ * square is the part of this that does not depend on p. */
+void code_split(const struct code_space *space, const struct vector_code *code,
+                struct coarse_plane *restrict coarse, struct fine_plane *restrict fine)
+{
+    size_t size = space->plane_size;
+    int32_t square = 0;
+    for (size_t i = 0; i < 2 * size; i++)
+        square +=
+            code->elements[i] * (int16_t)(2 * (code->elements[i] | 15) - 15 - code->elements[i]);
+    *coarse =
+        (struct coarse_plane){ code->scale, code->offset,
+                               isinf(code->error) ? -INFINITY
+                                                  : code->scale * code->scale * (float)square };
+    *fine = (struct fine_plane){ code->square, code->error };
+    for (size_t i = 0; i < size; i++) {
+        uint8_t first = (uint8_t)(code->elements[i] + 128);
+        uint8_t second = (uint8_t)(code->elements[size + i] + 128);
+        coarse->bits[i] = (uint8_t)(first >> 4 | (second & 0xf0));
+        fine->bits[i] = (uint8_t)((first & 15) | second << 4);
+    }
+}
+
+void code_join(const struct code_space *space, const struct coarse_plane *coarse,
+               const struct fine_plane *fine, struct vector_code *restrict code)
+{
+    size_t size = space->plane_size;
+    int32_t sum = 0;
+    for (size_t i = 0; i < size; i++) {
+        uint8_t first = (uint8_t)(coarse->bits[i] << 4 | (fine->bits[i] & 15));
+        uint8_t second = (uint8_t)((coarse->bits[i] & 0xf0) | fine->bits[i] >> 4);
+        code->elements[i] = (int8_t)(first - 128);
+        code->elements[size + i] = (int8_t)(second - 128);
+        sum += first + second;
+    }
+    memset(code->elements + 2 * size, 0, space->count - 2 * size + ELEMENTS_PADDING);
+    *code = (struct vector_code){ sum - 256 * (int32_t)size, coarse->scale, fine->square,
+                                  fine->error, coarse->offset };
+}
+
 /* The errors of the elements are as good as independent, so only a small share of the whole error
  * lies along the line between the two vectors. */
-float code_margin(const struct code_space *space, const struct vector_code *a,
-                  const struct vector_code *b, float distance)
+float code_margin(const struct code_space *space, float gap, float error)
 {
-    float error = a->error + b->error;
-    if (isinf(error) || isinf(distance)) return INFINITY;
-    float gap = MAX((distance - a->offset - b->offset) / space->factor, 0);
+    if (isinf(error) || isinf(gap)) return INFINITY;
     float share = MIN(MARGIN_DEVIATIONS * MARGIN_DEVIATIONS / (float)space->vectors.dimension, 2);
-    return space->factor * (2 * sqrtf(gap) * sqrtf(error * share) + 2 * error);
+    return 2 * sqrtf(MAX(gap, 0)) * sqrtf(error * share) + 2 * error;
 }

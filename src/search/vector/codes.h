@@ -2,7 +2,10 @@
  *
  * A code describes a vector's difference from the center of its field, with a scale of its own. So
  * no range is trained that later vectors could leave. It also records its error, and so each
- * estimate of a distance knows whether it can be trusted. */
+ * estimate of a distance knows whether it can be trusted.
+ *
+ * A graph keeps each code in two *planes*. The coarse one has the high four bits of the elements,
+ * and is enough for most estimates. */
 #ifndef EIR_SEARCH_VECTOR_CODES_H
 #define EIR_SEARCH_VECTOR_CODES_H
 
@@ -11,8 +14,12 @@
 
 /* An estimate counts only if the codes lie four times as far apart as their errors reach. */
 #define CODE_TRUST_SQUARED 16
+/* An estimate from the coarse plane counts only if its standard deviation is below a 40th of it. */
+#define COARSE_TRUST_SQUARED (4 * 40 * 40)
+#define CODE_ELEMENT_MAX     127
 
 struct vector_code {
+    int32_t sum;  /* of the elements */
     float scale;  /* of the elements */
     float square; /* of the length of the scaled elements */
     float error;  /* the square of their distance from the vector; infinite: there is no code */
@@ -20,11 +27,25 @@ struct vector_code {
     int8_t elements[];
 };
 
+/* Both planes are of the elements plus 128, and are laid out as code_products.h says. */
+struct coarse_plane {
+    float scale, offset;
+    float square; /* what makes an estimate from this plane right on average; -INFINITY: no code */
+    uint8_t bits[];
+};
+
+struct fine_plane {
+    float square, error;
+    uint8_t bits[];
+};
+
 struct code_space {
     struct vector_space vectors;
-    size_t count; /* of a code's elements, with zeros at the end */
-    size_t size;  /* of a code, in bytes */
-    float factor; /* turns the square of a Euclidean distance into the metric's distance */
+    size_t count;      /* of a code's elements, with zeros at the end */
+    size_t size;       /* of a code and the padding after it, in bytes */
+    size_t plane_size; /* of the bits of a plane */
+    float factor;      /* turns the square of a Euclidean distance into the metric's distance */
+    float error_share; /* of a code's error, that code_coarse_variance counts */
     code_product product;
     float *center;  /* owned; `count` of them */
     float *scratch; /* owned; as many */
@@ -37,36 +58,71 @@ void code_space_center(struct code_space *space, struct vector vector, size_t ea
 
 /* `code` has room for space->size bytes. */
 void code_write(const struct code_space *space, struct vector vector, struct vector_code *code);
+
+/* A file has so many bytes of a code, from this offset on. */
+#define CODE_STORED_FROM offsetof(struct vector_code, scale)
+static inline size_t code_stored_size(const struct code_space *space)
+{
+    return sizeof(struct vector_code) - CODE_STORED_FROM + space->count;
+}
+
 /* Whether these bytes from a file could have come from code_write. */
 bool code_is_valid(const struct code_space *space, const struct vector_code *code);
+/* It does not need the code's sum. */
+void code_split(const struct code_space *space, const struct vector_code *code,
+                struct coarse_plane *coarse, struct fine_plane *fine);
+void code_join(const struct code_space *space, const struct coarse_plane *coarse,
+               const struct fine_plane *fine, struct vector_code *code);
 
-/* The square of the Euclidean distance of two codes. */
-static inline float code_gap(const struct code_space *space, const struct vector_code *a,
-                             const struct vector_code *b)
+/* ---- Estimates. A *gap* is the square of the Euclidean distance of two codes ---- */
+
+static inline int32_t code_coarse_product(const struct code_space *space,
+                                          const struct vector_code *a, const struct coarse_plane *b)
 {
-    float product = (float)space->product(a->elements, b->elements, space->count);
-    return a->square + b->square - 2 * a->scale * b->scale * product;
+    return 16 * space->product(a->elements, b->bits, space->plane_size) - 128 * a->sum;
+}
+
+/* It takes the low four bits of each element to be 7.5. */
+static inline float code_coarse_gap(const struct vector_code *a, const struct coarse_plane *b,
+                                    int32_t coarse_product)
+{
+    return a->square + b->square -
+           a->scale * b->scale * (2 * (float)coarse_product + 15 * (float)a->sum);
+}
+
+/* The variance of the errors of a coarse gap's two ends along any line, or a little more. */
+static inline float code_coarse_variance(const struct code_space *space,
+                                         const struct vector_code *a, const struct coarse_plane *b)
+{
+    return b->scale * b->scale * (16 * 16 / 12.0f) + a->error * space->error_share;
+}
+
+static inline float code_gap(const struct code_space *space, const struct vector_code *a,
+                             const struct coarse_plane *coarse, const struct fine_plane *fine,
+                             int32_t coarse_product)
+{
+    int32_t product = coarse_product + space->product(a->elements, fine->bits, space->plane_size);
+    return a->square + fine->square - 2 * a->scale * coarse->scale * (float)product;
 }
 
 /* An estimate's error grows with the gap. By IP that can exceed the whole product, if one vector is
  * much longer than the other. The offsets tell the lengths. */
 static inline bool code_gap_is_trusted(const struct code_space *space, const struct vector_code *a,
-                                       const struct vector_code *b, float gap)
+                                       const struct coarse_plane *b, float gap, float gap_min)
 {
-    float error = CODE_TRUST_SQUARED * (a->error + b->error);
-    return gap > error && (space->vectors.metric != METRIC_IP ||
-                           gap * error < (1 - 2 * a->offset) * (1 - 2 * b->offset));
+    return gap > gap_min && (space->vectors.metric != METRIC_IP ||
+                             gap * gap_min < (1 - 2 * a->offset) * (1 - 2 * b->offset));
 }
 
 /* The estimate of what vector_distance would return. */
 static inline float code_distance(const struct code_space *space, const struct vector_code *a,
-                                  const struct vector_code *b, float gap)
+                                  const struct coarse_plane *b, float gap)
 {
     return space->factor * gap + a->offset + b->offset;
 }
 
-/* The true distance is very unlikely to lie further below the estimate `distance` than this. */
-float code_margin(const struct code_space *space, const struct vector_code *a,
-                  const struct vector_code *b, float distance);
+/* The true gap is very unlikely to lie further below an estimate than this. `error` is the sum of
+ * those of the two ends. */
+float code_margin(const struct code_space *space, float gap, float error);
 
 #endif

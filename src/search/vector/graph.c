@@ -11,7 +11,10 @@ struct vector_graph *graph_create(const struct vector_options *options)
                     vector_space_of(options->type, options->metric, options->dimension));
     graph->m = MIN(MAX(options->m, SEARCH_GRAPH_M_MIN), SEARCH_GRAPH_M_MAX);
     graph->ef_construction = MIN(MAX(options->ef_construction, graph->m), SEARCH_GRAPH_WIDTH_MAX);
-    paged_array_init(&graph->codes, graph->space.size);
+    graph->joined = memory_alloc(sizeof(*graph->joined) + graph->space.size);
+    *graph->joined = (struct joined_code){ NODE_NONE, (struct vector_code *)(graph->joined + 1) };
+    paged_array_init(&graph->coarse, sizeof(struct coarse_plane) + graph->space.plane_size);
+    paged_array_init(&graph->fine, sizeof(struct fine_plane) + graph->space.plane_size);
     paged_array_init(&graph->links, links_max(graph, 0) * sizeof(uint32_t));
     paged_array_init(&graph->facts, sizeof(struct node_facts));
     paged_array_init(&graph->states, sizeof(struct node_state));
@@ -43,6 +46,7 @@ void graph_destroy(struct vector_graph *graph)
     buffer_fini(&graph->linking.vector);
     memory_free(graph->linking.chosen);
     memory_free(graph->claims.nodes);
+    memory_free(graph->joined);
     code_space_fini(&graph->space);
     memory_free(graph);
 }
@@ -66,11 +70,11 @@ struct graph_stats graph_stats(const struct vector_graph *graph)
     return (struct graph_stats){
         .node_count = graph->node_count,
         .slot_count = graph->slot_count,
-        .bytes = sizeof(*graph) + 3 * graph->space.count * sizeof(float) + graph->codes.bytes +
-                 graph->links.bytes + graph->facts.bytes + graph->states.bytes +
-                 graph->upper_bytes + claims_size * sizeof(uint32_t),
-        .node_bytes = graph->codes.item_size + graph->links.item_size + graph->facts.item_size +
-                      graph->states.item_size,
+        .bytes = sizeof(*graph) + 3 * graph->space.count * sizeof(float) + graph->space.size +
+                 graph->coarse.bytes + graph->fine.bytes + graph->links.bytes + graph->facts.bytes +
+                 graph->states.bytes + graph->upper_bytes + claims_size * sizeof(uint32_t),
+        .node_bytes = graph->coarse.item_size + graph->fine.item_size + graph->links.item_size +
+                      graph->facts.item_size + graph->states.item_size,
         .claims_bytes = claims_size * sizeof(uint32_t),
         .change_count = graph->change_count,
     };
@@ -82,7 +86,8 @@ static void set_slot_count(struct vector_graph *graph, uint32_t count)
 {
     graph->slot_count = count;
     graph->first_free = MIN(graph->first_free, count);
-    paged_array_fit(&graph->codes, count);
+    paged_array_fit(&graph->coarse, count);
+    paged_array_fit(&graph->fine, count);
     paged_array_fit(&graph->links, count);
     paged_array_fit(&graph->facts, count);
     paged_array_fit(&graph->states, count);
@@ -144,6 +149,21 @@ void node_free(struct vector_graph *graph, uint32_t node)
     if (node + 1 < graph->slot_count) return;
     graph->free_count--;
     set_slot_count(graph, node);
+}
+
+const struct vector_code *node_code(const struct vector_graph *graph, uint32_t node)
+{
+    struct joined_code *joined = graph->joined;
+    if (joined->node != node)
+        code_join(&graph->space, node_coarse(graph, node), node_fine(graph, node), joined->code);
+    joined->node = node;
+    return joined->code;
+}
+
+void node_set_code(struct vector_graph *graph, uint32_t node, const struct vector_code *code)
+{
+    code_split(&graph->space, code, node_coarse(graph, node), node_fine(graph, node));
+    graph->joined->node = NODE_NONE;
 }
 
 uint32_t node_resolve(const struct vector_graph *graph, uint32_t node)

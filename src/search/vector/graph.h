@@ -76,7 +76,7 @@ struct graph_hit {
 };
 /* Writes at most `width` hits, nearest first by their estimates, and returns their number. It is 0
  * if a sweep has freed nodes since the search began, or if the search cannot be trusted. */
-size_t graph_search_take(const struct graph_search *search, struct graph_hit *hits, int64_t *work);
+size_t graph_search_take(struct graph_search *search, struct graph_hit *hits, int64_t *work);
 /* What a search costs, as the bytes that a scan could read in that time. */
 uint64_t graph_search_cost(const struct vector_graph *graph, size_t width);
 

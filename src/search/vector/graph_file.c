@@ -46,7 +46,8 @@ static void write_node(const struct vector_graph *graph, uint32_t node, struct b
     }
     buffer_append_byte(into, (char)(state.level + 1));
     buffer_append(into, bytes_of(&node_facts(graph, node)->digest, sizeof(uint64_t)));
-    buffer_append(into, bytes_of(node_code(graph, node), graph->space.size));
+    buffer_append(into, bytes_of((const char *)node_code(graph, node) + CODE_STORED_FROM,
+                                 code_stored_size(&graph->space)));
     for (unsigned level = 0; level <= state.level; level++)
         buffer_append(into, bytes_of(node_links(graph, node, level),
                                      links_max(graph, level) * sizeof(uint32_t)));
@@ -131,8 +132,11 @@ static bool read_node(struct vector_graph *graph, uint32_t node, unsigned top, s
     node_init(graph, node, NODE_LINKED, top);
     uint64_t *digest = &node_facts(graph, node)->digest;
     if (!take(rest, digest, sizeof(*digest))) return false;
-    if (!take(rest, node_code(graph, node), graph->space.size)) return false;
-    if (!code_is_valid(&graph->space, node_code(graph, node))) return false;
+    struct vector_code *code = graph->joined->code;
+    graph->joined->node = NODE_NONE;
+    if (!take(rest, (char *)code + CODE_STORED_FROM, code_stored_size(&graph->space))) return false;
+    if (!code_is_valid(&graph->space, code)) return false;
+    node_set_code(graph, node, code);
     for (unsigned level = 0; level <= top; level++)
         if (!take(rest, node_links(graph, node, level), links_max(graph, level) * sizeof(uint32_t)))
             return false;

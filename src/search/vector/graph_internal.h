@@ -1,7 +1,7 @@
 /* The layout of a graph, for the files that search, link, sweep and store it.
  *
- * A node is a number, and has an item in each of four arrays. So a search reads only codes and
- * links, and a sweep's many looks at kinds stay in the processor's cache. */
+ * A node is a number, and has an item in each of five arrays. So a search reads little but coarse
+ * planes and links, and a sweep's many looks at kinds stay in the processor's cache. */
 #ifndef EIR_SEARCH_VECTOR_GRAPH_INTERNAL_H
 #define EIR_SEARCH_VECTOR_GRAPH_INTERNAL_H
 
@@ -91,17 +91,24 @@ struct graph_claims {
     size_t hit_count, miss_count;
 };
 
+/* One node's code as a whole. It is kept, since a node is mostly compared with several others. */
+struct joined_code {
+    uint32_t node;            /* or NODE_NONE */
+    struct vector_code *code; /* it follows in the same allocation */
+};
+
 struct vector_graph {
     struct code_space space;
     struct graph_source source;
     uint32_t m, ef_construction;
-    struct paged_array codes, links, facts, states;
+    struct paged_array coarse, fine, links, facts, states;
     uint32_t slot_count, node_count, free_count;
     uint32_t first_free; /* no lower slot is free */
     uint32_t entry;      /* a node of the highest level, or NODE_NONE */
     size_t upper_bytes;
     uint64_t version; /* rises when nodes that a search may hold are freed */
     uint64_t change_count;
+    struct joined_code *joined; /* owned */
     struct graph_linking linking;
     struct graph_sweep sweep;
     struct graph_claims claims;
@@ -109,10 +116,19 @@ struct vector_graph {
 
 /* ---- Nodes: graph.c ---- */
 
-static inline struct vector_code *node_code(const struct vector_graph *graph, uint32_t node)
+static inline struct coarse_plane *node_coarse(const struct vector_graph *graph, uint32_t node)
 {
-    return paged_array_at(&graph->codes, node);
+    return paged_array_at(&graph->coarse, node);
 }
+
+static inline struct fine_plane *node_fine(const struct vector_graph *graph, uint32_t node)
+{
+    return paged_array_at(&graph->fine, node);
+}
+
+/* It is borrowed until the next call. */
+const struct vector_code *node_code(const struct vector_graph *graph, uint32_t node);
+void node_set_code(struct vector_graph *graph, uint32_t node, const struct vector_code *code);
 
 static inline struct node_facts *node_facts(const struct vector_graph *graph, uint32_t node)
 {

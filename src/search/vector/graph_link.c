@@ -95,7 +95,7 @@ static uint32_t add_node(struct vector_graph *graph, enum node_kind kind, unsign
 static void add_duplicate(struct vector_graph *graph, uint32_t original)
 {
     uint32_t node = add_node(graph, NODE_DUPLICATE, 0);
-    memcpy(node_code(graph, node), node_code(graph, original), graph->space.size);
+    node_set_code(graph, node, node_code(graph, original));
     node_facts(graph, node)->next = node_facts(graph, original)->next;
     node_facts(graph, original)->next = node;
 }
@@ -189,7 +189,7 @@ static bool take_links(struct vector_graph *graph, int64_t *work)
             return false;
         }
         linking->node = add_node(graph, NODE_LINKED, linking->level);
-        memcpy(node_code(graph, linking->node), linking->search->code, graph->space.size);
+        node_set_code(graph, linking->node, linking->search->code);
     }
     for (unsigned level = 0; level <= linking->level; level++) {
         uint32_t *links = node_links(graph, linking->node, level);

@@ -1,8 +1,8 @@
 /* The beam search of a graph, for queries and for linking.
  *
- * Its time goes into waiting for memory. So it first gathers all new neighbours of a node, and
- * fetches their codes ahead of measuring them. One beam serves all levels, of which the upper ones
- * expand only its nearest nodes, so no node is measured twice. */
+ * Its time goes into waiting for memory. So it first gathers the new neighbours of some nodes, and
+ * fetches their coarse planes ahead of measuring them. One beam serves all levels, of which the
+ * upper ones expand only its nearest nodes, so no node is measured twice. */
 #include "search/vector/graph_internal.h"
 
 #include "base/ensure.h"
@@ -16,26 +16,37 @@
 /* `seen` has two cells for each link of a beam that is longer by this, up to a limit. */
 #define DESCENT_WIDTH  12
 #define SEEN_COUNT_MAX ((size_t)1 << 17)
+/* So many nodes are expanded together, which overlaps their waits for memory. But not the leading
+ * ones of the beam: while those change, the search is still on its way, and would drop the others.
+ */
+#define EXPANSIONS_MAX 4
+#define LEADING_COUNT  2
+/* A coarse gap rules a node out if it lies so many standard deviations beyond the beam. */
+#define BEYOND_DEVIATIONS 3
 /* Measuring a code takes a unit of work for so many bytes. */
 #define CODE_BYTES_PER_WORK 512
 
 /* ---- Distances ---- */
 
-static inline __attribute__((always_inline)) void prefetch(const void *start, size_t size)
+/* The number of steps does not depend on where the item begins, which would be mispredicted. */
+static inline __attribute__((always_inline)) void prefetch_item(const struct paged_array *array,
+                                                                const void *item)
 {
-    const char *at = (const char *)start - (uintptr_t)start % LINE_SIZE;
-    for (; at < (const char *)start + size; at += LINE_SIZE) __builtin_prefetch(at);
+    size_t size = MIN(array->item_size, PREFETCH_SIZE);
+    for (size_t at = 0; at < size; at += LINE_SIZE) __builtin_prefetch((const char *)item + at);
+    __builtin_prefetch((const char *)item + size - 1);
 }
 
 void node_prefetch_code(const struct vector_graph *graph, uint32_t node)
 {
-    prefetch(node_code(graph, node), MIN(graph->space.size, PREFETCH_SIZE));
+    prefetch_item(&graph->coarse, node_coarse(graph, node));
+    prefetch_item(&graph->fine, node_fine(graph, node));
     __asm__ volatile(""); /* gcc drops a call of a function that only prefetches */
 }
 
 static int64_t code_work(const struct vector_graph *graph)
 {
-    return 1 + (int64_t)graph->space.size / CODE_BYTES_PER_WORK;
+    return 1 + (int64_t)graph->space.count / CODE_BYTES_PER_WORK;
 }
 
 /* A dead vector has only its code. Its node is then a mere stepping stone. */
@@ -48,33 +59,46 @@ static float true_distance(const struct vector_graph *graph, struct vector vecto
     return (float)vector_distance(&graph->space.vectors, vector, other, work);
 }
 
+/* Sets the estimate from both planes. False: it cannot be trusted. */
+static inline bool estimate(const struct vector_graph *graph, const struct vector_code *code,
+                            uint32_t node, int32_t coarse_product, float *distance)
+{
+    const struct code_space *space = &graph->space;
+    const struct coarse_plane *coarse = node_coarse(graph, node);
+    const struct fine_plane *fine = node_fine(graph, node);
+    float gap = code_gap(space, code, coarse, fine, coarse_product);
+    *distance = code_distance(space, code, coarse, gap);
+    return code_gap_is_trusted(space, code, coarse, gap,
+                               CODE_TRUST_SQUARED * (code->error + fine->error));
+}
+
 float graph_distance(const struct vector_graph *graph, uint32_t a, uint32_t b, int64_t *work)
 {
-    const struct vector_code *first = node_code(graph, a), *second = node_code(graph, b);
-    float gap = code_gap(&graph->space, first, second);
-    float estimate = code_distance(&graph->space, first, second, gap);
-    *work -= code_work(graph);
+    const struct vector_code *code = node_code(graph, a);
+    int32_t product = code_coarse_product(&graph->space, code, node_coarse(graph, b));
+    float distance;
     struct vector vector;
-    if (code_gap_is_trusted(&graph->space, first, second, gap) ||
-        !node_find_vector(graph, a, &vector))
-        return estimate;
-    return true_distance(graph, vector, b, estimate, work);
+    *work -= code_work(graph);
+    if (estimate(graph, code, b, product, &distance) || !node_find_vector(graph, a, &vector))
+        return distance;
+    return true_distance(graph, vector, b, distance, work);
 }
 
 static inline float measure(const struct graph_search *search, uint32_t node,
-                            const struct vector_code *code, int64_t *work)
+                            int32_t coarse_product, int64_t *work)
 {
-    const struct code_space *space = &search->graph->space;
-    float gap = code_gap(space, search->code, code);
-    float estimate = code_distance(space, search->code, code, gap);
-    if (code_gap_is_trusted(space, search->code, code, gap)) return estimate;
-    return true_distance(search->graph, search->vector, node, estimate, work);
+    float distance;
+    if (estimate(search->graph, search->code, node, coarse_product, &distance)) return distance;
+    return true_distance(search->graph, search->vector, node, distance, work);
 }
 
 float graph_search_distance(const struct graph_search *search, uint32_t node, int64_t *work)
 {
-    *work -= code_work(search->graph);
-    return measure(search, node, node_code(search->graph, node), work);
+    const struct vector_graph *graph = search->graph;
+    *work -= code_work(graph);
+    return measure(search, node,
+                   code_coarse_product(&graph->space, search->code, node_coarse(graph, node)),
+                   work);
 }
 
 /* ---- The beam ---- */
@@ -94,52 +118,115 @@ static void offer(struct graph_search *search, near_node near)
     search->next = MIN(search->next, at);
 }
 
-static void expand(struct graph_search *search, uint32_t node, int64_t *work)
+/* The neighbours of some nodes that the search has not seen yet. */
+struct neighbours {
+    size_t count;
+    uint32_t nodes[EXPANSIONS_MAX * GRAPH_LINKS_MAX];
+};
+
+static inline void gather(struct graph_search *search, uint32_t node, struct neighbours *fresh)
+{
+    const uint32_t *links = node_links(search->graph, node, search->level);
+    uint32_t *seen = search->seen;
+    size_t count = fresh->count, max = links_max(search->graph, search->level);
+    for (size_t i = 0, mask = search->seen_mask; i < max && links[i] != NODE_NONE; i++) {
+        uint32_t link = fresh->nodes[count] = links[i];
+        count += seen[link & mask] != link;
+        seen[link & mask] = link;
+    }
+    fresh->count = count;
+}
+
+/* Whether a gap from the coarse plane is surely beyond this distance, though it is not trusted. */
+static inline bool is_beyond(const struct graph_search *search, const struct coarse_plane *coarse,
+                             float gap, float variance, float distance)
+{
+    const struct code_space *space = &search->graph->space;
+    float rounding = search->code->error + coarse->scale * coarse->scale * (float)space->count / 4;
+    float lead =
+        (code_distance(space, search->code, coarse, gap) - distance) / space->factor - 2 * rounding;
+    return lead > 0 && lead * lead > 4 * BEYOND_DEVIATIONS * BEYOND_DEVIATIONS * gap * variance;
+}
+
+static void multiply(const struct graph_search *search, const struct neighbours *fresh,
+                     const struct coarse_plane **planes, int32_t *products)
+{
+    const struct paged_array coarse = search->graph->coarse;
+    const struct code_space space = search->graph->space;
+    size_t count = fresh->count, lead = MAX(PREFETCH_SIZE / coarse.item_size, (size_t)1);
+    for (size_t i = 0; i < count; i++) {
+        /* NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): gather has written so many */
+        planes[i] = paged_array_at(&coarse, fresh->nodes[i]);
+        if (i < lead) prefetch_item(&coarse, planes[i]);
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (lead < count - i) prefetch_item(&coarse, planes[i + lead]);
+        products[i] = code_coarse_product(&space, search->code, planes[i]);
+    }
+}
+
+static void expand(struct graph_search *search, struct neighbours *fresh, int64_t *work)
 {
     const struct vector_graph *graph = search->graph;
-    const uint32_t *links = node_links(graph, node, search->level);
-    uint32_t fresh[GRAPH_LINKS_MAX];
-    size_t count = 0, max = links_max(graph, search->level);
-    for (size_t i = 0; i < max && links[i] != NODE_NONE; i++) {
-        uint32_t *cell = &search->seen[links[i] & search->seen_mask];
-        fresh[count] = links[i];
-        count += *cell != links[i];
-        *cell = links[i];
-    }
-    *work -= 4 + (int64_t)count * code_work(graph);
+    const struct coarse_plane *planes[COUNT_OF(fresh->nodes)];
+    int32_t products[COUNT_OF(fresh->nodes)];
+    multiply(search, fresh, planes, products);
+    *work -= 4 + (int64_t)fresh->count * code_work(graph);
 
-    const struct vector_code *codes[GRAPH_LINKS_MAX];
-    size_t size = MIN(graph->space.size, PREFETCH_SIZE), lead = PREFETCH_SIZE / size;
-    for (size_t i = 0; i < count; i++) {
-        /* NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): `count` grows by at most 1 above */
-        codes[i] = node_code(graph, fresh[i]);
-        if (i < lead) prefetch(codes[i], size);
+    const struct code_space space = graph->space;
+    const struct vector_code code = *search->code; /* without its elements */
+    near_node nearer[COUNT_OF(fresh->nodes)];
+    near_node worst = search->count < search->width ? near_make(INFINITY, NODE_NONE)
+                                                    : search->beam[search->count - 1];
+    size_t nearer_count = 0, doubt_count = 0;
+    for (size_t i = 0, count = fresh->count; i < count; i++) {
+        float gap = code_coarse_gap(&code, planes[i], products[i]);
+        float variance = code_coarse_variance(&space, &code, planes[i]);
+        if (code_gap_is_trusted(&space, &code, planes[i], gap, COARSE_TRUST_SQUARED * variance)) {
+            nearer[nearer_count] =
+                near_make(code_distance(&space, &code, planes[i], gap), fresh->nodes[i]);
+            nearer_count += nearer[nearer_count] < worst;
+        } else if (!is_beyond(search, planes[i], gap, variance, near_distance(worst))) {
+            prefetch_item(&graph->fine, node_fine(graph, fresh->nodes[i]));
+            products[doubt_count] = products[i];
+            fresh->nodes[doubt_count++] = fresh->nodes[i];
+        }
     }
-    near_node nearer[GRAPH_LINKS_MAX];
-    near_node worst = search->count < search->width ? UINT64_MAX : search->beam[search->count - 1];
-    size_t nearer_count = 0;
-    for (size_t i = 0; i < count; i++) {
-        if (lead < count - i) prefetch(codes[i + lead], size);
-        float distance = measure(search, fresh[i], codes[i], work);
-        nearer[nearer_count] = near_make(distance, fresh[i]);
+    for (size_t i = 0; i < doubt_count; i++) {
+        uint32_t node = fresh->nodes[i];
+        nearer[nearer_count] = near_make(measure(search, node, products[i], work), node);
         nearer_count += nearer[nearer_count] < worst;
     }
-    for (size_t i = 0; i < nearer_count; i++) {
-        prefetch(node_links(graph, near_number(nearer[i]), 0), graph->links.item_size);
-        offer(search, nearer[i]);
-    }
+    for (size_t i = 0; i < nearer_count; i++) offer(search, nearer[i]);
+}
+
+/* Most nodes leave the beam before their turn, so links are fetched only for the next few. */
+static void prefetch_links(const struct graph_search *search)
+{
+    const struct vector_graph *graph = search->graph;
+    size_t end = MIN(search->next + EXPANSIONS_MAX + LEADING_COUNT, search->count);
+    for (size_t i = search->next; search->level == 0 && i < end; i++)
+        prefetch_item(&graph->links, node_links(graph, near_number(search->beam[i]), 0));
+    __asm__ volatile(""); /* as in node_prefetch_code */
 }
 
 bool graph_search_level(struct graph_search *search, size_t reach, int64_t *work)
 {
-    for (;;) {
-        size_t end = MIN(search->count, reach);
-        while (search->next < end && (search->beam[search->next] & EXPANDED)) search->next++;
-        if (search->next >= end || graph_search_is_at_goal(search)) return true;
-        search->beam[search->next] |= EXPANDED;
-        expand(search, near_number(search->beam[search->next++]), work);
+    while (!graph_search_is_at_goal(search)) {
+        struct neighbours fresh;
+        size_t end = MIN(search->count, reach), taken = 0;
+        for (fresh.count = 0; search->next < end; search->next++) {
+            if (search->beam[search->next] & EXPANDED) continue;
+            search->beam[search->next] |= EXPANDED;
+            gather(search, near_number(search->beam[search->next]), &fresh);
+            if (++taken == EXPANSIONS_MAX || search->next < LEADING_COUNT) break;
+        }
+        if (taken == 0) break;
+        prefetch_links(search);
+        expand(search, &fresh, work);
         if (*work <= 0) return false;
     }
+    return true;
 }
 
 /* A greedy descent can end in a cluster beside the right one. The lowest level has links between
@@ -206,7 +293,41 @@ bool graph_search_step(struct graph_search *search, int64_t *work)
     return graph_search_level(search, search->width, work);
 }
 
-size_t graph_search_take(const struct graph_search *search, struct graph_hit *hits, int64_t *work)
+/* Both planes of a code cost far less than the vector, which they mostly spare. */
+static void refine_beam(struct graph_search *search, int64_t *work)
+{
+    const struct vector_graph *graph = search->graph;
+    size_t lead = MAX(PREFETCH_SIZE / graph->fine.item_size, (size_t)1);
+    for (size_t i = 0; i < search->count + lead; i++) {
+        if (i < search->count) {
+            uint32_t node = near_number(search->beam[i]);
+            prefetch_item(&graph->fine, node_fine(graph, node));
+            __builtin_prefetch(node_facts(graph, node));
+        }
+        if (i < lead) continue;
+        uint32_t node = near_number(search->beam[i - lead]);
+        int32_t product =
+            code_coarse_product(&graph->space, search->code, node_coarse(graph, node));
+        float distance;
+        if (estimate(graph, search->code, node, product, &distance))
+            search->beam[i - lead] = near_make(distance, node);
+    }
+    near_sort(search->beam, search->count);
+    *work -= (int64_t)search->count * code_work(graph);
+}
+
+static float least_distance(const struct graph_search *search, near_node near)
+{
+    const struct code_space *space = &search->graph->space;
+    uint32_t node = near_number(near);
+    float distance = near_distance(near);
+    float offsets = search->code->offset + node_coarse(search->graph, node)->offset;
+    float margin = code_margin(space, (distance - offsets) / space->factor,
+                               search->code->error + node_fine(search->graph, node)->error);
+    return isinf(margin) ? -INFINITY : distance - space->factor * margin;
+}
+
+size_t graph_search_take(struct graph_search *search, struct graph_hit *hits, int64_t *work)
 {
     const struct vector_graph *graph = search->graph;
     if (search->version != graph->version) return 0;
@@ -214,14 +335,11 @@ size_t graph_search_take(const struct graph_search *search, struct graph_hit *hi
     if (search->count > 1 &&
         near_distance(search->beam[0]) == near_distance(search->beam[search->count - 1]))
         return 0;
-    for (size_t i = 0; i < search->count; i++)
-        __builtin_prefetch(node_facts(graph, near_number(search->beam[i])));
+    refine_beam(search, work);
     size_t count = 0;
     for (size_t i = 0; i < search->count; i++) {
         uint32_t node = near_number(search->beam[i]);
-        float distance = near_distance(search->beam[i]);
-        float margin = code_margin(&graph->space, search->code, node_code(graph, node), distance);
-        float distance_min = isinf(margin) ? -INFINITY : distance - margin;
+        float distance_min = least_distance(search, search->beam[i]);
         for (; node != NODE_NONE && count < search->width; node = node_facts(graph, node)->next) {
             const struct node_facts *facts = node_facts(graph, node);
             hits[count++] = (struct graph_hit){ { facts->first_id, facts->ordinal }, distance_min };
@@ -234,5 +352,5 @@ size_t graph_search_take(const struct graph_search *search, struct graph_hit *hi
 /* An expansion measures about half of a full list, and each code costs a wait for memory. */
 uint64_t graph_search_cost(const struct vector_graph *graph, size_t width)
 {
-    return (uint64_t)(width + DESCENT_WIDTH) * graph->m * (graph->space.size + 8 * LINE_SIZE);
+    return (uint64_t)(width + DESCENT_WIDTH) * graph->m * (graph->space.count + 8 * LINE_SIZE);
 }

@@ -51,7 +51,7 @@ static void move_node(struct vector_graph *graph, uint32_t from, uint32_t to)
     struct node_facts facts = *node_facts(graph, from);
     facts.upper = node_facts(graph, to)->upper;
     *node_facts(graph, to) = facts;
-    memcpy(node_code(graph, to), node_code(graph, from), graph->space.size);
+    node_set_code(graph, to, node_code(graph, from));
     for (unsigned level = 0; level <= state.level; level++)
         memcpy(node_links(graph, to, level), node_links(graph, from, level),
                links_max(graph, level) * sizeof(uint32_t));

@@ -168,12 +168,12 @@ size_t vector_store_dead_bytes(const struct vector_store *store)
 
 /* --- finding --- */
 
-static size_t segment_seek(const struct vector_segment *segment, uint64_t first_id)
+static size_t segment_seek(const struct vector_shelf *shelf, uint64_t first_id)
 {
-    const struct vector_row *rows = segment->rows;
-    if (first_id <= rows[0].first_id) return 0;
+    const struct vector_row *rows = shelf->segment->rows;
+    if (first_id <= shelf->first_id) return 0;
     /* Ids rise by at least one from row to row, and often by exactly one. */
-    size_t low = 0, high = MIN(segment->row_count, first_id - rows[0].first_id);
+    size_t low = 0, high = MIN(shelf->segment->row_count, first_id - shelf->first_id);
     if (rows[high - 1].first_id < first_id) return high;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
@@ -192,7 +192,7 @@ struct vector_place vector_store_seek(const struct vector_store *store, uint64_t
     for (size_t count = store->segment_count; count > 1; count -= count / 2)
         at += store->shelves[at + count / 2].first_id <= first_id ? count / 2 : 0;
     const struct vector_segment *segment = store->shelves[at].segment;
-    size_t row = segment_seek(segment, first_id);
+    size_t row = segment_seek(&store->shelves[at], first_id);
     if (row == segment->row_count) return (struct vector_place){ .segment = at + 1 };
     return (struct vector_place){ .segment = at, .row = row };
 }

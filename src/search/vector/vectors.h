@@ -77,6 +77,8 @@ void vector_scan_destroy(struct vector_scan *scan); /* NULL is allowed */
 
 /* The distance of one document. False: the scan sees no vector of it. */
 bool vector_scan_distance(struct vector_scan *scan, uint64_t id, double *distance, int64_t *work);
+/* Lets the processor fetch the vector that vector_scan_distance is soon to read. */
+void vector_scan_prefetch(const struct vector_scan *scan, uint64_t id);
 /* Writes the next documents to `hits`, until `capacity` or `work` is used up, and returns their
  * number, which may be 0 before the end. Each comes once, and not in the order of the ids. */
 size_t vector_scan_next(struct vector_scan *scan, struct vector_hit *hits, size_t capacity,

@@ -10,6 +10,8 @@
 /* The sums at the end of each vector interrupt the processor's own reading ahead, which costs a
  * quarter of the speed. Prefetching this far ahead covers the latency of main memory. */
 #define PREFETCH_DISTANCE (6 * KIB)
+/* Of a vector that is found by its id, so much is fetched ahead. The processor follows up. */
+#define PREFETCH_START_SIZE (2 * KIB)
 
 struct vector_scan *vector_scan_create(struct vector_store *store, struct bytes query)
 {
@@ -61,6 +63,18 @@ bool vector_scan_distance(struct vector_scan *scan, uint64_t id, double *distanc
     if (row == NULL || !vector_scan_sees(scan, row)) return false;
     *distance = nearest(scan, segment, row, work);
     return true;
+}
+
+void vector_scan_prefetch(const struct vector_scan *scan, uint64_t id)
+{
+    struct vector_segment *segment;
+    const struct vector_row *row = vector_store_find(scan->store, id, &segment);
+    if (row == NULL) return;
+    size_t size = scan->store->space.size;
+    __builtin_prefetch(&segment->squares[row->first]);
+    for (size_t at = 0; at < MIN(size, PREFETCH_START_SIZE); at += LINE_SIZE)
+        __builtin_prefetch(segment->elements + row->first * size + at);
+    __asm__ volatile(""); /* gcc drops a call of a function that only prefetches */
 }
 
 bool vector_scan_is_done(const struct vector_scan *scan)

@@ -230,18 +230,22 @@ TEST(each_product_of_codes_is_exact_at_every_length)
 {
     struct prng prng;
     prng_init(&prng, 1);
-    int8_t *a_end = (int8_t *)area_create(), *b_end = (int8_t *)area_create();
-    for (size_t count = CODE_STEP; count <= 32768; count += count < 400 ? CODE_STEP : count) {
+    int8_t *elements_end = (int8_t *)area_create() - ELEMENTS_PADDING;
+    uint8_t *plane_end = (uint8_t *)area_create();
+    memset(elements_end, 99, ELEMENTS_PADDING);
+    for (size_t size = PLANE_STEP; size <= 16384; size += size < 256 ? PLANE_STEP : size) {
         for (int is_extreme = 0; is_extreme < 2; is_extreme++) {
-            int8_t *a = a_end - count, *b = b_end - count;
+            int8_t *elements = elements_end - 2 * size;
+            uint8_t *plane = memset(plane_end - size, 0, size);
             int32_t wanted = 0;
-            for (size_t i = 0; i < count; i++) {
-                a[i] = (int8_t)(is_extreme ? -127 : prng_between(&prng, -127, 127));
-                b[i] = (int8_t)(is_extreme ? -127 : prng_between(&prng, -127, 127));
-                wanted += a[i] * b[i];
+            for (size_t i = 0; i < 2 * size; i++) {
+                int factor = is_extreme ? 15 : (int)prng_below(&prng, 16);
+                elements[i] = (int8_t)(is_extreme ? -127 : prng_between(&prng, -127, 127));
+                plane[i % size] |= (uint8_t)(factor << i / size * 4);
+                wanted += elements[i] * factor;
             }
             for (size_t rank = 0; code_product_at(rank) != NULL; rank++)
-                ck_assert_int_eq(code_product_at(rank)(a, b, count), wanted);
+                ck_assert_int_eq(code_product_at(rank)(elements, plane, size), wanted);
         }
     }
 }
