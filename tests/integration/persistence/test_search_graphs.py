@@ -1,5 +1,7 @@
 """Tests the graphs of HNSW fields across restarts, and their cache file."""
+import math
 import pathlib
+import struct
 
 import eirtest
 from eirtest import wait_until
@@ -131,6 +133,27 @@ class Building(Case):
         node.call("FT.DROPINDEX", "i")
         self.assertEqual(figure(node, "graph_nodes"), 0)
         self.assertGreater(figure(node, "graph_searches"), 0)
+
+    def test_vectors_of_integers_have_graphs_and_exact_distances(self):
+        for kind, form, middle in ("INT8", "b", 0), ("UINT8", "B", 128):
+            vectors, client = Vectors(), (node := self.start_server()).client()
+            rows = [[min(max(round(30 * x), -128), 127) + middle for x in vectors.draw()]
+                    for _ in range(COUNT + 20)]
+            blobs = [struct.pack("%d%s" % (len(row), form), *row) for row in rows]
+            client.call("FT.CREATE", "i", "SCHEMA", "v", "VECTOR", "HNSW", 6, "TYPE", kind,
+                        "DIM", len(rows[0]), "DISTANCE_METRIC", "L2")
+            client.pipeline([("HSET", key, "v", blob) for key, blob in enumerate(blobs[:COUNT])])
+            wait_built([node])
+            found = 0
+            for query, blob in zip(rows[COUNT:], blobs[COUNT:]):
+                truth = [round(math.dist(query, row) ** 2) for row in rows[:COUNT]]
+                reply = client.call("FT.SEARCH", "i", "*=>[KNN 10 @v $v HYBRID_POLICY BATCHES AS d]",
+                                    "PARAMS", 2, "v", blob, "RETURN", 1, "d")
+                for key, (_, distance) in zip(reply[1::2], reply[2::2]):
+                    self.assertEqual(int(distance), truth[int(key)])
+                    found += int(distance) <= sorted(truth)[9]
+            self.assertGreaterEqual(found, 190)
+            self.assertEqual(figure(node, "graph_searches"), 20)
 
     def test_work_is_pending_while_keys_wait_for_the_index(self):
         vectors, node = Vectors(), self.start_server()
