@@ -10,7 +10,6 @@ void doc_columns_add(struct doc_columns *columns, uint32_t field, const struct h
     columns->fields =
         memory_realloc(columns->fields, ++columns->field_count * sizeof(*columns->fields));
     columns->fields[at] = (struct field_column){ field };
-    columns->pages.item_sizes[COLUMN_FIELDS + at] = tag_key ? sizeof(uint32_t) : sizeof(uint64_t);
     if (tag_key == NULL) return;
     columns->fields[at].tags = memory_alloc(sizeof(struct tag_values));
     tag_values_init(columns->fields[at].tags, tag_key);
@@ -51,7 +50,7 @@ void doc_columns_write(struct doc_columns *columns, struct doc_row row, struct s
         if (column != 0) items[column] = item_of(columns->fields[column - COLUMN_FIELDS], own);
     }
     for (unsigned i = 0; i < end; i++)
-        if (i != COLUMN_KEY) doc_row_set(&columns->pages, row, i, items[i], bytes);
+        if (i != COLUMN_KEY) doc_row_set(row, i, items[i], bytes);
     doc_row_note_expiry(row, doc_expiry_ms(doc));
 }
 

@@ -20,7 +20,7 @@ struct field_column {
     struct tag_values *tags; /* owned; NULL for numbers */
 };
 
-/* All zero, and then doc_pages_init, is empty. */
+/* All zero is empty. */
 struct doc_columns {
     struct doc_pages pages;
     struct field_column *fields; /* owned; of the columns from COLUMN_FIELDS on */

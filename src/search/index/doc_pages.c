@@ -9,7 +9,7 @@
 #define PAGE_GROUPS    (PAGE_IDS / 64)
 #define KEY_PREFIX_MAX 128
 /* A full page gives a field's column up if that takes more for each item that is not 0. */
-#define BYTES_PER_ITEM_MAX 48
+#define BYTES_PER_ITEM_MAX 32
 #define ROWS_SLACK         8
 /* With fewer ids of a batch in each page, gather finds the page of each. */
 #define SHORT_RUN 24
@@ -20,15 +20,27 @@ struct id_group {
     uint32_t first_row;
 };
 
+/* A column keeps only those bytes of its items that any of them has needed. The little-endian word
+ * at `size` times a row has that row's item in the bytes of the mask, and its neighbours in the
+ * others. Without a size, all rows have the one word that is a constant. */
+struct column {
+    uint8_t *words; /* owned, if it has a size */
+    uint64_t mask;
+    size_t size;
+};
+
+static const uint8_t word_of_one[sizeof(uint64_t)] = { 1 };
+static const struct column empty_column = { (uint8_t *)(uintptr_t)word_of_one };
+static const struct column dropped_column = { (uint8_t *)(uintptr_t)word_of_one, ITEM_IN_RECORD };
+
 struct doc_page {
-    void **columns;          /* owned, as each of them is; NULL: all its items are 0 */
+    struct column *columns;  /* owned */
     struct id_group *groups; /* owned; the first is empty */
     uint16_t row_count, row_capacity, doc_count;
     uint16_t first_offset;
     bool has_gaps; /* otherwise a row is its id's offset in the page, less `first_offset` */
     uint8_t column_count, group_count;
     uint8_t prefix_size, prefix_capacity;
-    uint64_t dropped_columns; /* a bit for each whose items are all ITEM_IN_RECORD */
     time_ms expiry_min_ms;
     uint8_t group_at[PAGE_GROUPS];
     char prefix[]; /* of all keys that the page has had */
@@ -67,32 +79,28 @@ static inline uint32_t row_of(const struct doc_page *page, uint64_t id, bool has
     return MIN(row, page->row_count - 1u);
 }
 
-static inline uint64_t item_at(const void *column, size_t size, uint32_t row)
+static inline uint64_t read_word(const uint8_t *at)
 {
-    if (size == sizeof(uint16_t)) return ((const uint16_t *)column)[row];
-    return size == sizeof(uint32_t) ? ((const uint32_t *)column)[row]
-                                    : ((const uint64_t *)column)[row];
+    uint64_t word;
+    memcpy(&word, at, sizeof(word));
+    return le64toh(word);
 }
 
-static inline void item_put(void *column, size_t size, uint32_t row, uint64_t item)
+static inline uint64_t item_at(struct column column, uint32_t row)
 {
-    if (size == sizeof(uint16_t))
-        ((uint16_t *)column)[row] = (uint16_t)item;
-    else if (size == sizeof(uint32_t))
-        ((uint32_t *)column)[row] = (uint32_t)item;
-    else
-        ((uint64_t *)column)[row] = item;
+    return read_word(column.words + row * column.size) & column.mask;
 }
 
-static inline const void *column_of(const struct doc_page *page, unsigned column)
+static inline void item_put(struct column column, uint32_t row, uint64_t item)
 {
-    return page != NULL && column < page->column_count ? page->columns[column] : NULL;
+    uint8_t *at = column.words + row * column.size;
+    uint64_t word = htole64((read_word(at) & ~column.mask) | item);
+    memcpy(at, &word, sizeof(word));
 }
 
-/* The item of all ids of a page whose column is NULL. */
-static inline uint64_t common_item(const struct doc_page *page, unsigned column)
+static inline struct column column_of(const struct doc_page *page, unsigned column)
 {
-    return page != NULL && page->dropped_columns >> column & 1 ? ITEM_IN_RECORD : ITEM_NONE;
+    return *(page != NULL && column < page->column_count ? &page->columns[column] : &empty_column);
 }
 
 /* ---- Finding pages ---- */
@@ -139,7 +147,7 @@ bool doc_pages_has(const struct doc_pages *pages, uint64_t id)
 
 static struct search_doc *doc_at(const struct doc_page *page, uint32_t row)
 {
-    return (void *)(uintptr_t)item_at(page->columns[COLUMN_DOC], sizeof(uint64_t), row);
+    return (void *)(uintptr_t)item_at(column_of(page, COLUMN_DOC), row);
 }
 
 struct search_doc *doc_pages_doc(const struct doc_pages *pages, uint64_t id)
@@ -162,16 +170,48 @@ static void set_group_count(struct doc_page *page, size_t count, size_t *bytes)
     page->group_count = (uint8_t)count;
 }
 
-static void set_row_capacity(const struct doc_pages *pages, struct doc_page *page, size_t capacity,
-                             size_t *bytes)
+static size_t column_bytes(struct column column, size_t capacity)
 {
-    for (unsigned i = 0; i < page->column_count; i++) {
-        size_t size = pages->item_sizes[i];
-        if (page->columns[i] == NULL) continue;
-        page->columns[i] =
-            counted_resize(bytes, page->columns[i], page->row_capacity * size, capacity * size);
+    return column.size == 0 || capacity == 0 ? 0 : capacity * column.size + sizeof(uint64_t);
+}
+
+static void set_row_capacity(struct doc_page *page, size_t capacity, size_t *bytes)
+{
+    for (struct column *column = page->columns; column < page->columns + page->column_count;
+         column++) {
+        if (column->size == 0) continue;
+        size_t before = column_bytes(*column, page->row_capacity);
+        size_t after = column_bytes(*column, capacity);
+        column->words = counted_resize(bytes, column->words, before, after);
+        if (after > before) memset(column->words + before, 0, after - before);
     }
     page->row_capacity = (uint16_t)capacity;
+}
+
+static void replace_column(struct doc_page *page, unsigned at, struct column column, size_t *bytes)
+{
+    struct column old = page->columns[at];
+    if (old.size > 0) counted_free(bytes, old.words, column_bytes(old, page->row_capacity));
+    page->columns[at] = column;
+}
+
+/* Gives a column the bytes of this item too, which can happen eight times. */
+static void widen_column(struct doc_page *page, unsigned at, uint64_t item, size_t *bytes)
+{
+    size_t count = MAX((size_t)page->column_count, (size_t)at + 1), each = sizeof(*page->columns);
+    page->columns = counted_resize(bytes, page->columns, page->column_count * each, count * each);
+    for (size_t i = page->column_count; i < count; i++) page->columns[i] = empty_column;
+    page->column_count = (uint8_t)count;
+
+    struct column old = page->columns[at];
+    unsigned low = (unsigned)__builtin_ctzll(old.mask | item) / 8;
+    unsigned high = (unsigned)__builtin_clzll(old.mask | item) / 8;
+    struct column wide = { .mask = UINT64_MAX << 8 * low & UINT64_MAX >> 8 * high,
+                           .size = 8 - low - high };
+    size_t size = column_bytes(wide, page->row_capacity);
+    wide.words = memset(counted_alloc(bytes, size), 0, size);
+    for (uint32_t row = 0; row < page->row_count; row++) item_put(wide, row, item_at(old, row));
+    replace_column(page, at, wide, bytes);
 }
 
 static void set_page_count(struct doc_pages *pages, size_t count, size_t *bytes)
@@ -183,23 +223,22 @@ static void set_page_count(struct doc_pages *pages, size_t count, size_t *bytes)
     pages->capacity = capacity;
 }
 
-static void drop_sparse_columns(const struct doc_pages *pages, struct doc_page *page, size_t *bytes)
+static void drop_sparse_columns(struct doc_page *page, size_t *bytes)
 {
     for (unsigned i = COLUMN_FIELDS; i < page->column_count; i++) {
-        size_t size = pages->item_sizes[i], count = 0;
-        if (page->columns[i] == NULL) continue;
-        for (uint32_t row = 0; row < page->row_count; row++)
-            count += item_at(page->columns[i], size, row) != 0;
-        if (page->row_count * size <= count * BYTES_PER_ITEM_MAX) continue;
-        page->columns[i] = counted_resize(bytes, page->columns[i], page->row_capacity * size, 0);
-        page->dropped_columns |= (uint64_t)1 << i;
+        struct column column = page->columns[i];
+        size_t count = 0;
+        for (uint32_t row = 0; column.size > 0 && row < page->row_count; row++)
+            count += item_at(column, row) != 0;
+        if (page->row_count * column.size > count * BYTES_PER_ITEM_MAX)
+            replace_column(page, i, dropped_column, bytes);
     }
 }
 
 static struct doc_page *add_page(struct doc_pages *pages, uint64_t id, struct bytes key,
                                  size_t *bytes)
 {
-    if (pages->count > 0) drop_sparse_columns(pages, pages->items[pages->count - 1].page, bytes);
+    if (pages->count > 0) drop_sparse_columns(pages->items[pages->count - 1].page, bytes);
     uint8_t prefix_size = (uint8_t)MIN(key.size, (size_t)KEY_PREFIX_MAX);
     struct doc_page *page = counted_alloc(bytes, sizeof(*page) + prefix_size);
     *page = (struct doc_page){ .first_offset = id % PAGE_IDS,
@@ -214,20 +253,12 @@ static struct doc_page *add_page(struct doc_pages *pages, uint64_t id, struct by
     return page;
 }
 
-static void free_page(const struct doc_pages *pages, struct doc_page *page, size_t *bytes)
+static void free_page(struct doc_page *page, size_t *bytes)
 {
-    set_row_capacity(pages, page, 0, bytes);
+    set_row_capacity(page, 0, bytes);
     set_group_count(page, 0, bytes);
-    counted_resize(bytes, (void *)page->columns, page->column_count * sizeof(void *), 0);
+    counted_resize(bytes, page->columns, page->column_count * sizeof(*page->columns), 0);
     counted_free(bytes, page, sizeof(*page) + page->prefix_capacity);
-}
-
-void doc_pages_init(struct doc_pages *pages)
-{
-    *pages = (struct doc_pages){ .item_sizes = { [COLUMN_DOC] = sizeof(uint64_t),
-                                                 [COLUMN_KEY] = sizeof(uint32_t),
-                                                 [COLUMN_LENGTH] = sizeof(uint16_t),
-                                                 [COLUMN_FREQUENCY_MAX] = sizeof(uint16_t) } };
 }
 
 void doc_pages_clear(struct doc_pages *pages,
@@ -237,29 +268,19 @@ void doc_pages_clear(struct doc_pages *pages,
         struct doc_page *page = pages->items[i].page;
         for (uint32_t row = 0; row < page->row_count; row++)
             if (doc_at(page, row) != NULL) release(doc_at(page, row), bytes);
-        free_page(pages, page, bytes);
+        free_page(page, bytes);
     }
     set_page_count(pages, 0, bytes);
 }
 
 /* ---- Changes ---- */
 
-void doc_row_set(const struct doc_pages *pages, struct doc_row row, unsigned column, uint64_t item,
-                 size_t *bytes)
+void doc_row_set(struct doc_row row, unsigned column, uint64_t item, size_t *bytes)
 {
-    struct doc_page *page = row.page;
-    size_t size = pages->item_sizes[column];
-    if (column_of(page, column) == NULL) {
-        if (item == 0 || page->dropped_columns >> column & 1) return;
-        size_t before = page->column_count, after = MAX(before, (size_t)column + 1);
-        page->columns = (void **)counted_resize(bytes, (void *)page->columns,
-                                                before * sizeof(void *), after * sizeof(void *));
-        for (size_t i = before; i < after; i++) page->columns[i] = NULL;
-        page->column_count = (uint8_t)after;
-        page->columns[column] =
-            memset(counted_alloc(bytes, page->row_capacity * size), 0, page->row_capacity * size);
-    }
-    item_put(page->columns[column], size, row.row, item);
+    struct column own = column_of(row.page, column);
+    if (own.size == 0 && (item == 0 || own.mask == dropped_column.mask)) return;
+    if (item & ~own.mask) widen_column(row.page, column, item, bytes);
+    item_put(row.page->columns[column], row.row, item);
 }
 
 void doc_row_note_expiry(struct doc_row row, time_ms expiry_ms)
@@ -284,16 +305,13 @@ static size_t shared_size(const struct doc_page *page, struct bytes key)
 }
 
 /* The bytes that the keys no longer share move from the prefix into the column. */
-static void shorten_prefix(const struct doc_pages *pages, struct doc_page *page, size_t size,
-                           size_t *bytes)
+static void shorten_prefix(struct doc_page *page, size_t size, size_t *bytes)
 {
     size_t moved = MIN(page->prefix_size - size, sizeof(uint32_t));
     uint32_t front = key_head(bytes_of(page->prefix, page->prefix_size), size);
     for (uint32_t row = 0; row < page->row_count; row++) {
-        const void *column = column_of(page, COLUMN_KEY);
-        uint64_t head = column == NULL ? 0 : item_at(column, sizeof(uint32_t), row);
-        doc_row_set(pages, (struct doc_row){ page, row }, COLUMN_KEY, front | head >> 8 * moved,
-                    bytes);
+        uint64_t head = item_at(column_of(page, COLUMN_KEY), row);
+        doc_row_set((struct doc_row){ page, row }, COLUMN_KEY, front | head >> 8 * moved, bytes);
     }
     page->prefix_size = (uint8_t)size;
 }
@@ -305,7 +323,7 @@ struct doc_row doc_pages_append(struct doc_pages *pages, uint64_t id, struct byt
     struct doc_page *page =
         has_page ? pages->items[pages->count - 1].page : add_page(pages, id, key, bytes);
     size_t shared = shared_size(page, key);
-    if (shared < page->prefix_size) shorten_prefix(pages, page, shared, bytes);
+    if (shared < page->prefix_size) shorten_prefix(page, shared, bytes);
     if (group_of(page, id) == page->groups) {
         page->group_at[id / 64 % PAGE_GROUPS] = page->group_count;
         set_group_count(page, page->group_count + 1, bytes);
@@ -317,12 +335,12 @@ struct doc_row doc_pages_append(struct doc_pages *pages, uint64_t id, struct byt
     group->present |= bit_of(id);
 
     if (page->row_count == page->row_capacity)
-        set_row_capacity(pages, page, MIN(page->row_count * 3u / 2 + 2, PAGE_IDS), bytes);
+        set_row_capacity(page, MIN(page->row_count * 3u / 2 + 2, PAGE_IDS), bytes);
     struct doc_row row = { page, page->row_count++ };
     page->has_gaps |= row.row != id % PAGE_IDS - page->first_offset;
     page->doc_count++;
-    for (unsigned i = 0; i < page->column_count; i++) doc_row_set(pages, row, i, 0, bytes);
-    doc_row_set(pages, row, COLUMN_KEY, key_head(key, shared), bytes);
+    for (unsigned i = 0; i < page->column_count; i++) doc_row_set(row, i, 0, bytes);
+    doc_row_set(row, COLUMN_KEY, key_head(key, shared), bytes);
     return row;
 }
 
@@ -332,7 +350,7 @@ void doc_pages_doubt(struct doc_pages *pages, uint64_t id)
 }
 
 /* It moves at most 2,730 rows, once for half as many removals. */
-static void pack_rows(const struct doc_pages *pages, struct doc_page *page, size_t *bytes)
+static void pack_rows(struct doc_page *page, size_t *bytes)
 {
     uint16_t kept[PAGE_IDS];
     uint32_t count = 0;
@@ -342,10 +360,9 @@ static void pack_rows(const struct doc_pages *pages, struct doc_page *page, size
     }
     ensure(count == page->doc_count);
     for (unsigned i = 0; i < page->column_count; i++) {
-        void *column = page->columns[i];
-        size_t size = pages->item_sizes[i];
-        for (uint32_t row = 0; column != NULL && row < count; row++)
-            item_put(column, size, row, item_at(column, size, kept[row]));
+        struct column column = page->columns[i];
+        for (uint32_t row = 0; column.size > 0 && row < count; row++)
+            item_put(column, row, item_at(column, kept[row]));
     }
     uint32_t row = 0, group_count = 1;
     for (unsigned i = 0; i < PAGE_GROUPS; i++) {
@@ -359,7 +376,7 @@ static void pack_rows(const struct doc_pages *pages, struct doc_page *page, size
     page->row_count = (uint16_t)count;
     page->has_gaps = true;
     set_group_count(page, group_count, bytes);
-    set_row_capacity(pages, page, count, bytes);
+    set_row_capacity(page, count, bytes);
 }
 
 void doc_pages_remove(struct doc_pages *pages, uint64_t id, size_t *bytes)
@@ -367,17 +384,17 @@ void doc_pages_remove(struct doc_pages *pages, uint64_t id, size_t *bytes)
     struct doc_row row = doc_pages_find(pages, id);
     struct doc_page *page = row.page;
     ensure(page != NULL);
-    doc_row_set(pages, row, COLUMN_DOC, 0, bytes);
+    doc_row_set(row, COLUMN_DOC, 0, bytes);
     group_of(page, id)->present &= ~bit_of(id);
     group_of(page, id)->doubted &= ~bit_of(id);
     if (--page->doc_count > 0) {
-        if (page->row_count > page->doc_count * 3 / 2 + ROWS_SLACK) pack_rows(pages, page, bytes);
+        if (page->row_count > page->doc_count * 3 / 2 + ROWS_SLACK) pack_rows(page, bytes);
         return;
     }
     size_t at = find_place(pages, id >> PAGE_BITS);
     memmove(pages->items + at, pages->items + at + 1,
             (pages->count - at - 1) * sizeof(*pages->items));
-    free_page(pages, page, bytes);
+    free_page(page, bytes);
     set_page_count(pages, pages->count - 1, bytes);
 }
 
@@ -421,54 +438,51 @@ void doc_pages_read(const struct doc_pages *pages, uint64_t from, struct id_batc
     read_ids(pages, from, batch, BATCH_MAX);
 }
 
-/* Each size, and pages with and without gaps, get a loop of their own. */
-__attribute__((always_inline)) static inline void gather(const struct doc_pages *pages,
-                                                         unsigned column, size_t size,
-                                                         struct id_batch batch, uint64_t *items)
+/* Finding an item takes so many instructions that few of their cache misses would overlap. So all
+ * are fetched before the first is read. */
+static void gather_scattered(const struct doc_pages *pages, unsigned column, struct id_batch batch,
+                             uint64_t *items)
 {
-    if (batch.count == 0) return;
-    /* Where runs are short, the branch at the end of each costs more than finding each id's page.
-     */
-    if (batch.count < SHORT_RUN * ((batch_last(batch) - batch_id(batch, 0)) / PAGE_IDS)) {
-        const struct doc_pages own = { pages->items, pages->count };
-        for (uint32_t i = 0; i < batch.count; i++) {
-            const struct doc_page *page = find_page(&own, batch_id(batch, i));
-            const void *values = column_of(page, column);
-            items[i] = values == NULL ? common_item(page, column)
-                                      : item_at(values, size,
-                                                row_of(page, batch_id(batch, i), page->has_gaps));
-        }
-        return;
+    const struct doc_pages own = *pages;
+    const uint8_t *places[BATCH_MAX];
+    for (uint32_t i = 0; i < batch.count; i++) {
+        const struct doc_page *page = find_page(&own, batch_id(batch, i));
+        struct column values = column_of(page, column);
+        uint32_t row = page == NULL ? 0 : row_of(page, batch_id(batch, i), page->has_gaps);
+        items[i] = values.mask;
+        places[i] = values.words + row * values.size;
+        __builtin_prefetch(places[i]);
     }
-    for (uint32_t i = 0; i < batch.count;) {
-        const struct doc_page *found = find_page(pages, batch_id(batch, i));
-        const void *values = column_of(found, column);
-        uint32_t end = page_end(batch, i);
-        if (values == NULL) {
-            for (; i < batch.count && batch.offsets[i] < end; i++)
-                items[i] = common_item(found, column);
-        } else if (found->has_gaps) {
-            for (; i < batch.count && batch.offsets[i] < end; i++)
-                items[i] = item_at(values, size, row_of(found, batch_id(batch, i), true));
-        } else {
-            /* The compiler can keep a copy in registers, whatever is written to the items. */
-            const struct doc_page page = { .first_offset = found->first_offset,
-                                           .row_count = found->row_count };
-            for (; i < batch.count && batch.offsets[i] < end; i++)
-                items[i] = item_at(values, size, row_of(&page, batch_id(batch, i), false));
-        }
-    }
+    for (uint32_t i = 0; i < batch.count; i++) items[i] &= read_word(places[i]);
 }
 
 void doc_pages_gather(const struct doc_pages *pages, unsigned column, struct id_batch batch,
                       uint64_t *items)
 {
-    if (pages->item_sizes[column] == sizeof(uint16_t))
-        gather(pages, column, sizeof(uint16_t), batch, items);
-    else if (pages->item_sizes[column] == sizeof(uint32_t))
-        gather(pages, column, sizeof(uint32_t), batch, items);
-    else
-        gather(pages, column, sizeof(uint64_t), batch, items);
+    if (batch.count == 0) return;
+    /* Where runs are short, the branch at the end of each costs more than finding each id's page.
+     */
+    if (batch.count < SHORT_RUN * ((batch_last(batch) - batch_id(batch, 0)) / PAGE_IDS)) {
+        gather_scattered(pages, column, batch, items);
+        return;
+    }
+    for (uint32_t i = 0; i < batch.count;) {
+        const struct doc_page *found = find_page(pages, batch_id(batch, i));
+        struct column values = column_of(found, column);
+        uint32_t end = page_end(batch, i);
+        if (found == NULL) {
+            for (; i < batch.count && batch.offsets[i] < end; i++) items[i] = ITEM_NONE;
+        } else if (found->has_gaps) {
+            for (; i < batch.count && batch.offsets[i] < end; i++)
+                items[i] = item_at(values, row_of(found, batch_id(batch, i), true));
+        } else {
+            /* The compiler can keep a copy in registers, whatever is written to the items. */
+            const struct doc_page page = { .first_offset = found->first_offset,
+                                           .row_count = found->row_count };
+            for (; i < batch.count && batch.offsets[i] < end; i++)
+                items[i] = item_at(values, row_of(&page, batch_id(batch, i), false));
+        }
+    }
 }
 
 uint32_t doc_pages_keep(const struct doc_pages *pages, struct id_batch batch, time_ms wall_ms,

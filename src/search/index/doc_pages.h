@@ -30,14 +30,12 @@ enum {
     ITEM_IN_RECORD,
 };
 
-/* doc_pages_init makes it empty. */
+/* All zero is empty. */
 struct doc_pages {
     struct numbered_page *items; /* owned; by rising ids */
     size_t count, capacity;
-    uint8_t item_sizes[COLUMNS_MAX]; /* 2, 4 or 8; the caller sets those of the fields */
 };
 
-void doc_pages_init(struct doc_pages *pages);
 /* `bytes` is the sum that counts the memory (counted.h). */
 void doc_pages_clear(struct doc_pages *pages,
                      void (*release)(struct search_doc *doc, size_t *bytes), size_t *bytes);
@@ -52,9 +50,8 @@ struct doc_row {
 struct doc_row doc_pages_append(struct doc_pages *pages, uint64_t id, struct bytes key,
                                 size_t *bytes);
 struct doc_row doc_pages_find(const struct doc_pages *pages, uint64_t id);
-/* A column takes memory in a page only once it has an item that is not 0. */
-void doc_row_set(const struct doc_pages *pages, struct doc_row row, unsigned column, uint64_t item,
-                 size_t *bytes);
+/* In each page, a column takes only as many bytes as its items need there, and none for zeros. */
+void doc_row_set(struct doc_row row, unsigned column, uint64_t item, size_t *bytes);
 void doc_row_note_expiry(struct doc_row row, time_ms expiry_ms);
 /* Makes doc_pages_keep doubt this id until it is removed. */
 void doc_pages_doubt(struct doc_pages *pages, uint64_t id);

@@ -20,7 +20,6 @@ void doc_table_init(struct doc_table *table, const struct hash_key *hash_key)
     *table = (struct doc_table){ .rules = { .key_of = key_of_entry, .hash_key = *hash_key } };
     table->expiry_min_ms = TIME_NEVER;
     list_init(&table->snapshots);
-    doc_pages_init(&table->columns.pages);
 }
 
 static void destroy_version(void *version, size_t *bytes)

@@ -41,8 +41,8 @@ static void add_doc(struct model_doc *doc, uint64_t id)
     (void)snprintf(doc->key, sizeof(doc->key), "%s%u",
                    below(500) == 0 ? "ke" : "key:of:", below(100000));
     struct doc_row row = doc_pages_append(&pages, id, bytes_text(doc->key), &bytes);
-    doc_row_set(&pages, row, COLUMN_DOC, (uintptr_t)doc, &bytes);
-    doc_row_set(&pages, row, COLUMN_LENGTH, doc->count, &bytes);
+    doc_row_set(row, COLUMN_DOC, (uintptr_t)doc, &bytes);
+    doc_row_set(row, COLUMN_LENGTH, doc->count, &bytes);
     for (uint32_t i = 0; doc->has_term && i < doc->count; i++)
         postings_append(&postings, occurrence_of(doc, i), &bytes);
 }
@@ -50,7 +50,7 @@ static void add_doc(struct model_doc *doc, uint64_t id)
 static void set_up(int seed)
 {
     prng_init(&prng, (uint64_t)seed);
-    doc_pages_init(&pages);
+    pages = (struct doc_pages){ 0 };
     postings = (struct postings){ .has_places = seed % 2 };
     reader = (struct postings_reader){ index_loops_at(0), &version, .work = &work };
     uint64_t id = 0;
