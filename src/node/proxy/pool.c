@@ -77,6 +77,7 @@ static void put_on(struct node *node, struct proxy_hop *hop, struct pool_part *p
 /* Takes a part off its hop or out of the queue. */
 static void take_off(struct pool_part *part)
 {
+    ensure(part->peer != NULL);
     struct hop_pool *pool = &part->peer->pool;
     if (part->hop != NULL && part->hop == pool->shared) pool->shared_size -= part->size;
     part->peer->outstanding_count--;

@@ -2,6 +2,7 @@
  * document that has it. */
 #include "search/aggregate/tally.h"
 
+#include "base/ensure.h"
 #include "base/memory.h"
 
 /* A row that is loaded costs as much as clearing and passing so many counts. */
@@ -159,6 +160,7 @@ struct tag_tally *tag_tally_create(struct aggregation *aggregation, struct searc
     *tally = (struct tag_tally){ aggregation_workspace(aggregation), matches,
                                  doc_columns_tags(&matches->index->docs.columns, (uint32_t)field),
                                  (uint32_t)field };
+    ensure(tally->values != NULL);
     const struct search_definition *definition = matches->index->definition;
     tally->counts_pieces =
         groups_by_pieces(aggregation_pipeline(aggregation), definition, tally->field);

@@ -352,7 +352,7 @@ void doc_pages_doubt(struct doc_pages *pages, uint64_t id)
 /* It moves at most 2,730 rows, once for half as many removals. */
 static void pack_rows(struct doc_page *page, size_t *bytes)
 {
-    uint16_t kept[PAGE_IDS];
+    uint16_t kept[PAGE_IDS] = { 0 };
     uint32_t count = 0;
     for (uint32_t row = 0; row < page->row_count; row++) {
         kept[count] = (uint16_t)row;

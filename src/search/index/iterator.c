@@ -181,6 +181,7 @@ static bool should_pour(const struct iterator_context *context,
         uint64_t count = iterator->group.leaf_count;
         return count > FEW_TERMS_MAX && estimate / 16 / count <= demand;
     }
+    ensure(iterator->node != NULL);
     /* An item of a column costs as much as an id that is poured, and a record as 16. */
     if (iterator->node->kind == QUERY_RADIUS) return estimate / 2 <= demand;
     bool has_column = doc_columns_find(&context->index->docs.columns, iterator->node->field) != 0;
@@ -238,6 +239,7 @@ static bool ask_range(struct iterator_context *context, struct search_iterator *
                       struct batch_question *question)
 {
     const struct query_node *node = range->node;
+    ensure(node != NULL);
     struct id_batch batch = question->batch;
     uint64_t items[BATCH_MAX];
     doc_columns_gather(&context->index->docs.columns, node->field, batch, items);
@@ -263,6 +265,7 @@ static enum iterator_answer ask_vector_range(struct iterator_context *context,
                                              struct search_iterator *range, uint64_t id,
                                              uint64_t demand)
 {
+    ensure(range->node != NULL);
     const struct query_vector *vector = &range->node->vector;
     struct vector_radius radius = { range->node->radius, vector->epsilon,
                                     MIN(vector->ef_runtime, SEARCH_GRAPH_WIDTH_MAX + 1) };

@@ -49,6 +49,7 @@ bool pour_read_block(struct iterator_context *context, struct postings_cursor *c
                      const struct query_node *node, const struct text_fields *fields,
                      struct posting *from, struct id_batch *batch)
 {
+    ensure(node != NULL);
     const struct index_loops *loops = context->reader.loops;
     uint64_t end_id = context->snapshot->last_id + 1;
     postings_enter(cursor, *from, &context->reader);
@@ -163,6 +164,7 @@ static bool pour_circle(struct iterator_context *context, const struct query_nod
 static bool pour_numbers(struct iterator_context *context, const struct query_node *node,
                          struct id_list *list)
 {
+    ensure(node != NULL);
     struct pour_progress *progress = &context->pour;
     bool is_circle = node->kind == QUERY_RADIUS;
     if (!progress->has_begun) {

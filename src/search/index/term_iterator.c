@@ -4,6 +4,7 @@
  * whether it is in one of the clause's fields, and their shares are its frequencies. */
 #include "search/index/term_iterator.h"
 
+#include "base/ensure.h"
 #include "search/index/index_change.h"
 #include "search/index/scoring.h"
 
@@ -80,6 +81,7 @@ static void count_in_fields(struct iterator_context *context, const struct searc
 static void count_hits(struct iterator_context *context, struct search_iterator *term,
                        const struct block_hits *hits)
 {
+    ensure(term->term.takes_all_fields || term->term.fields != NULL);
     struct postings_cursor *cursor = &term->term.cursor;
     bool is_counted = term->is_scored && term->term.fields != NULL;
     if (!cursor->has_one_field && (is_counted || !term->term.takes_all_fields)) {
