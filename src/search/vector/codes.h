@@ -114,6 +114,14 @@ static inline bool code_gap_is_trusted(const struct code_space *space, const str
                              gap * gap_min < (1 - 2 * a->offset) * (1 - 2 * b->offset));
 }
 
+static inline bool code_coarse_gap_is_trusted(const struct code_space *space,
+                                              const struct vector_code *a,
+                                              const struct coarse_plane *b, float gap)
+{
+    return code_gap_is_trusted(space, a, b, gap,
+                               COARSE_TRUST_SQUARED * code_coarse_variance(space, a, b));
+}
+
 /* The estimate of what vector_distance would return. */
 static inline float code_distance(const struct code_space *space, const struct vector_code *a,
                                   const struct coarse_plane *b, float gap)

@@ -52,7 +52,10 @@ struct graph_search {
     unsigned level;
     /* The nearest nodes so far, in order. Those before `next` have been expanded. */
     near_node *beam;
-    size_t count, width, next;
+    size_t count, next;
+    /* It expands only `width` nodes, but keeps more: coarse estimates may have swapped them. */
+    size_t width, capacity;
+    bool is_fine;   /* it trusts no coarse estimate */
     near_node goal; /* the search ends early at a node that is nearer; 0: it never does */
     /* The nodes that have been measured. One may displace another, which only costs time. */
     uint32_t *seen;

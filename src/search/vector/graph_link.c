@@ -216,6 +216,7 @@ static void begin(struct vector_graph *graph, struct vector vector, uint32_t nod
     buffer_append(&linking->vector, bytes_of(vector.elements, graph->space.vectors.size));
     vector.elements = linking->vector.data;
     linking->search = graph_search_create(graph, vector, graph->ef_construction, work);
+    linking->search->capacity = linking->search->width; /* its last nodes hardly become links */
     linking->node = node;
     linking->level = level;
     linking->back_count = 0;

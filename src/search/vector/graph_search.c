@@ -21,8 +21,9 @@
  */
 #define EXPANSIONS_MAX 4
 #define LEADING_COUNT  2
-/* A coarse gap rules a node out if it lies so many standard deviations beyond the beam. */
-#define BEYOND_DEVIATIONS 3
+/* Coarse estimates have not steered a search if their standard deviation is more than this share
+ * of the distance between the middle and the end of its beam. */
+#define NOISE_SHARE_MAX 0.6f
 /* Measuring a code takes a unit of work for so many bytes. */
 #define CODE_BYTES_PER_WORK 512
 
@@ -103,7 +104,7 @@ float graph_search_distance(const struct graph_search *search, uint32_t node, in
 
 /* ---- The beam ---- */
 
-/* The beam is not empty, and has room for one node more than its width. */
+/* The beam is not empty, and has room for one node more than its capacity. */
 static void offer(struct graph_search *search, near_node near)
 {
     near_node *beam = search->beam;
@@ -114,7 +115,7 @@ static void offer(struct graph_search *search, near_node near)
     if (at < search->count && (beam[at] & ~EXPANDED) == near) return;
     memmove(beam + at + 1, beam + at, (search->count - at) * sizeof(*beam));
     beam[at] = near;
-    search->count = MIN(search->count + 1, search->width);
+    search->count = MIN(search->count + 1, search->capacity);
     search->next = MIN(search->next, at);
 }
 
@@ -135,17 +136,6 @@ static inline void gather(struct graph_search *search, uint32_t node, struct nei
         seen[link & mask] = link;
     }
     fresh->count = count;
-}
-
-/* Whether a gap from the coarse plane is surely beyond this distance, though it is not trusted. */
-static inline bool is_beyond(const struct graph_search *search, const struct coarse_plane *coarse,
-                             float gap, float variance, float distance)
-{
-    const struct code_space *space = &search->graph->space;
-    float rounding = search->code->error + coarse->scale * coarse->scale * (float)space->count / 4;
-    float lead =
-        (code_distance(space, search->code, coarse, gap) - distance) / space->factor - 2 * rounding;
-    return lead > 0 && lead * lead > 4 * BEYOND_DEVIATIONS * BEYOND_DEVIATIONS * gap * variance;
 }
 
 static void multiply(const struct graph_search *search, const struct neighbours *fresh,
@@ -176,17 +166,16 @@ static void expand(struct graph_search *search, struct neighbours *fresh, int64_
     const struct code_space space = graph->space;
     const struct vector_code code = *search->code; /* without its elements */
     near_node nearer[COUNT_OF(fresh->nodes)];
-    near_node worst = search->count < search->width ? near_make(INFINITY, NODE_NONE)
-                                                    : search->beam[search->count - 1];
+    near_node worst =
+        search->count < search->capacity ? UINT64_MAX : search->beam[search->count - 1];
     size_t nearer_count = 0, doubt_count = 0;
     for (size_t i = 0, count = fresh->count; i < count; i++) {
         float gap = code_coarse_gap(&code, planes[i], products[i]);
-        float variance = code_coarse_variance(&space, &code, planes[i]);
-        if (code_gap_is_trusted(&space, &code, planes[i], gap, COARSE_TRUST_SQUARED * variance)) {
+        if (!search->is_fine && code_coarse_gap_is_trusted(&space, &code, planes[i], gap)) {
             nearer[nearer_count] =
                 near_make(code_distance(&space, &code, planes[i], gap), fresh->nodes[i]);
             nearer_count += nearer[nearer_count] < worst;
-        } else if (!is_beyond(search, planes[i], gap, variance, near_distance(worst))) {
+        } else {
             prefetch_item(&graph->fine, node_fine(graph, fresh->nodes[i]));
             products[doubt_count] = products[i];
             fresh->nodes[doubt_count++] = fresh->nodes[i];
@@ -256,27 +245,38 @@ static size_t seen_count_for(const struct vector_graph *graph, size_t width)
     return count;
 }
 
+static void begin_at_entry(struct graph_search *search, int64_t *work)
+{
+    const struct vector_graph *graph = search->graph;
+    memset(search->seen, 0xff, (search->seen_mask + 1) * sizeof(uint32_t));
+    *work -= (int64_t)search->seen_mask / 128;
+    search->count = search->next = 0;
+    if (graph->entry == NODE_NONE) return;
+    search->level = node_state(graph, graph->entry)->level;
+    search->beam[search->count++] =
+        near_make(graph_search_distance(search, graph->entry, work), graph->entry);
+}
+
 struct graph_search *graph_search_create(const struct vector_graph *graph, struct vector vector,
                                          size_t width, int64_t *work)
 {
     ensure(width > 0 && width <= SEARCH_GRAPH_WIDTH_MAX);
-    size_t seen_count = seen_count_for(graph, width);
-    struct graph_search *search = memory_alloc(sizeof(*search) + (width + 1) * sizeof(near_node) +
-                                               seen_count * sizeof(uint32_t) + graph->space.size);
+    size_t seen_count = seen_count_for(graph, width), capacity = width + width / 4 + 4;
+    struct graph_search *search =
+        memory_alloc(sizeof(*search) + (capacity + 1) * sizeof(near_node) +
+                     seen_count * sizeof(uint32_t) + graph->space.size);
     *search = (struct graph_search){ .graph = graph,
                                      .version = graph->version,
                                      .vector = vector,
                                      .beam = (near_node *)(search + 1),
                                      .width = width,
+                                     .capacity = capacity,
                                      .seen_mask = seen_count - 1 };
-    search->seen = memset(search->beam + width + 1, 0xff, seen_count * sizeof(uint32_t));
+    search->seen = (uint32_t *)(search->beam + capacity + 1);
     search->code = (struct vector_code *)(search->seen + seen_count);
     code_write(&graph->space, vector, search->code);
-    *work -= (int64_t)(10 + seen_count / 128 + graph->space.count / 16);
-    if (graph->entry == NODE_NONE) return search;
-    search->level = node_state(graph, graph->entry)->level;
-    search->beam[search->count++] =
-        near_make(graph_search_distance(search, graph->entry, work), graph->entry);
+    *work -= (int64_t)(10 + graph->space.count / 16);
+    begin_at_entry(search, work);
     return search;
 }
 
@@ -285,12 +285,34 @@ void graph_search_destroy(struct graph_search *search)
     memory_free(search);
 }
 
+/* An estimate can be precise beside its own gap, and still not tell the nodes apart. That is so if
+ * the query is about as far from all of them, such as one near the center, or far outside. */
+static bool was_misled(const struct graph_search *search)
+{
+    if (search->is_fine || search->count < search->capacity) return false;
+    const struct code_space *space = &search->graph->space;
+    near_node last = search->beam[search->count - 1];
+    const struct coarse_plane *coarse = node_coarse(search->graph, near_number(last));
+    float gap =
+        code_coarse_gap(search->code, coarse, code_coarse_product(space, search->code, coarse));
+    float spread = near_distance(last) - near_distance(search->beam[search->count / 2]);
+    return code_coarse_gap_is_trusted(space, search->code, coarse, gap) &&
+           2 * space->factor * sqrtf(gap) *
+                   sqrtf(code_coarse_variance(space, search->code, coarse)) >
+               NOISE_SHARE_MAX * spread;
+}
+
 bool graph_search_step(struct graph_search *search, int64_t *work)
 {
     if (search->version != search->graph->version) return true;
-    for (; search->level > 0; graph_search_descend(search))
-        if (!graph_search_level(search, graph_search_reach(search), work)) return false;
-    return graph_search_level(search, search->width, work);
+    for (;;) {
+        for (; search->level > 0; graph_search_descend(search))
+            if (!graph_search_level(search, graph_search_reach(search), work)) return false;
+        if (!graph_search_level(search, search->width, work)) return false;
+        if (!was_misled(search)) return true;
+        search->is_fine = true;
+        begin_at_entry(search, work);
+    }
 }
 
 /* Both planes of a code cost far less than the vector, which they mostly spare. */
@@ -337,7 +359,7 @@ size_t graph_search_take(struct graph_search *search, struct graph_hit *hits, in
         return 0;
     refine_beam(search, work);
     size_t count = 0;
-    for (size_t i = 0; i < search->count; i++) {
+    for (size_t i = 0; i < search->count && count < search->width; i++) {
         uint32_t node = near_number(search->beam[i]);
         float distance_min = least_distance(search, search->beam[i]);
         for (; node != NODE_NONE && count < search->width; node = node_facts(graph, node)->next) {

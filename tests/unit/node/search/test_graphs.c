@@ -6,6 +6,7 @@
 #include "node/search/search.h"
 #include "search/catalog.h"
 
+#include <math.h>
 #include <stdlib.h>
 
 #define DIMENSION     24
@@ -458,6 +459,31 @@ TEST(vectors_of_very_different_lengths_keep_their_recall_by_ip)
     }
     settle();
     ck_assert_double_ge(graph_recall(), 0.97);
+}
+
+/* All vectors are about equally far from such a query, and four bits cannot tell them apart. */
+TEST(a_short_query_among_vectors_of_one_length_keeps_its_recall)
+{
+    start();
+    size_t common = 0;
+    for (int i = 0; i < 3000 + QUERY_COUNT; i++) {
+        struct point point;
+        float square = 0, length = i < 3000 ? 1 : 0.05f;
+        for (size_t at = 0; at < DIMENSION; at++) {
+            point.at[at] = (float)(1 + prng_unit(&prng)) * (prng_chance(&prng, 1, 2) ? 1 : -1);
+            square += point.at[at] * point.at[at];
+        }
+        for (size_t at = 0; at < DIMENSION; at++) point.at[at] *= length / sqrtf(square);
+        if (i < 3000) {
+            put(i, 1, &point);
+            continue;
+        }
+        settle();
+        struct found_keys exact = find_nearest("*", K, "flat", "", &point);
+        struct found_keys found = find_nearest("*", K, "graph", "EF_RUNTIME 40 " BY_GRAPH, &point);
+        common += count_common(&found, &exact);
+    }
+    ck_assert_double_ge((double)common / (K * QUERY_COUNT), 0.9);
 }
 
 /* As floats, all their distances are infinite, or all are 0. */
