@@ -123,7 +123,7 @@ static void print_returned_reads(const struct read_counts *reads, struct info_si
     struct info_row rows[READ_RETURN_COUNT - 1];
     for (enum read_return reason = RETURN_NONE + 1; reason < READ_RETURN_COUNT; reason++)
         rows[reason - 1] = (struct info_row){
-            read_return_row(reason).name, INT(reads->returned[reason]),
+            read_return_row(reason).name /* as "REASON" */, INT(reads->returned[reason]),
             .label = { "reason", read_return_row(reason).name },
             COUNTER("eir_replica_reads_returned_total",
                     "Reads that this replica has sent back, so that its primary runs them")
