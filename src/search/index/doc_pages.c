@@ -23,19 +23,20 @@ struct id_group {
 /* A column keeps only those bytes of its items that any of them has needed. The little-endian word
  * at `size` times a row has that row's item in the bytes of the mask, and its neighbours in the
  * others. Without a size, all rows have the one word that is a constant. */
-struct column {
+struct page_column {
     uint8_t *words; /* owned, if it has a size */
     uint64_t mask;
     size_t size;
 };
 
 static const uint8_t word_of_one[sizeof(uint64_t)] = { 1 };
-static const struct column empty_column = { (uint8_t *)(uintptr_t)word_of_one };
-static const struct column dropped_column = { (uint8_t *)(uintptr_t)word_of_one, ITEM_IN_RECORD };
+static const struct page_column empty_column = { (uint8_t *)(uintptr_t)word_of_one };
+static const struct page_column dropped_column = { (uint8_t *)(uintptr_t)word_of_one,
+                                                   ITEM_IN_RECORD };
 
 struct doc_page {
-    struct column *columns;  /* owned */
-    struct id_group *groups; /* owned; the first is empty */
+    struct page_column *columns; /* owned */
+    struct id_group *groups;     /* owned; the first is empty */
     uint16_t row_count, row_capacity, doc_count;
     uint16_t first_offset;
     bool has_gaps; /* otherwise a row is its id's offset in the page, less `first_offset` */
@@ -86,19 +87,19 @@ static inline uint64_t read_word(const uint8_t *at)
     return le64toh(word);
 }
 
-static inline uint64_t item_at(struct column column, uint32_t row)
+static inline uint64_t item_at(struct page_column column, uint32_t row)
 {
     return read_word(column.words + row * column.size) & column.mask;
 }
 
-static inline void item_put(struct column column, uint32_t row, uint64_t item)
+static inline void item_put(struct page_column column, uint32_t row, uint64_t item)
 {
     uint8_t *at = column.words + row * column.size;
     uint64_t word = htole64((read_word(at) & ~column.mask) | item);
     memcpy(at, &word, sizeof(word));
 }
 
-static inline struct column column_of(const struct doc_page *page, unsigned column)
+static inline struct page_column column_of(const struct doc_page *page, unsigned column)
 {
     return *(page != NULL && column < page->column_count ? &page->columns[column] : &empty_column);
 }
@@ -170,14 +171,14 @@ static void set_group_count(struct doc_page *page, size_t count, size_t *bytes)
     page->group_count = (uint8_t)count;
 }
 
-static size_t column_bytes(struct column column, size_t capacity)
+static size_t column_bytes(struct page_column column, size_t capacity)
 {
     return column.size == 0 || capacity == 0 ? 0 : capacity * column.size + sizeof(uint64_t);
 }
 
 static void set_row_capacity(struct doc_page *page, size_t capacity, size_t *bytes)
 {
-    for (struct column *column = page->columns; column < page->columns + page->column_count;
+    for (struct page_column *column = page->columns; column < page->columns + page->column_count;
          column++) {
         if (column->size == 0) continue;
         size_t before = column_bytes(*column, page->row_capacity);
@@ -188,9 +189,10 @@ static void set_row_capacity(struct doc_page *page, size_t capacity, size_t *byt
     page->row_capacity = (uint16_t)capacity;
 }
 
-static void replace_column(struct doc_page *page, unsigned at, struct column column, size_t *bytes)
+static void replace_column(struct doc_page *page, unsigned at, struct page_column column,
+                           size_t *bytes)
 {
-    struct column old = page->columns[at];
+    struct page_column old = page->columns[at];
     if (old.size > 0) counted_free(bytes, old.words, column_bytes(old, page->row_capacity));
     page->columns[at] = column;
 }
@@ -203,11 +205,11 @@ static void widen_column(struct doc_page *page, unsigned at, uint64_t item, size
     for (size_t i = page->column_count; i < count; i++) page->columns[i] = empty_column;
     page->column_count = (uint8_t)count;
 
-    struct column old = page->columns[at];
+    struct page_column old = page->columns[at];
     unsigned low = (unsigned)__builtin_ctzll(old.mask | item) / 8;
     unsigned high = (unsigned)__builtin_clzll(old.mask | item) / 8;
-    struct column wide = { .mask = UINT64_MAX << 8 * low & UINT64_MAX >> 8 * high,
-                           .size = 8 - low - high };
+    struct page_column wide = { .mask = UINT64_MAX << 8 * low & UINT64_MAX >> 8 * high,
+                                .size = 8 - low - high };
     size_t size = column_bytes(wide, page->row_capacity);
     wide.words = memset(counted_alloc(bytes, size), 0, size);
     for (uint32_t row = 0; row < page->row_count; row++) item_put(wide, row, item_at(old, row));
@@ -226,7 +228,7 @@ static void set_page_count(struct doc_pages *pages, size_t count, size_t *bytes)
 static void drop_sparse_columns(struct doc_page *page, size_t *bytes)
 {
     for (unsigned i = COLUMN_FIELDS; i < page->column_count; i++) {
-        struct column column = page->columns[i];
+        struct page_column column = page->columns[i];
         size_t count = 0;
         for (uint32_t row = 0; column.size > 0 && row < page->row_count; row++)
             count += item_at(column, row) != 0;
@@ -277,7 +279,7 @@ void doc_pages_clear(struct doc_pages *pages,
 
 void doc_row_set(struct doc_row row, unsigned column, uint64_t item, size_t *bytes)
 {
-    struct column own = column_of(row.page, column);
+    struct page_column own = column_of(row.page, column);
     if (own.size == 0 && (item == 0 || own.mask == dropped_column.mask)) return;
     if (item & ~own.mask) widen_column(row.page, column, item, bytes);
     item_put(row.page->columns[column], row.row, item);
@@ -360,7 +362,7 @@ static void pack_rows(struct doc_page *page, size_t *bytes)
     }
     ensure(count == page->doc_count);
     for (unsigned i = 0; i < page->column_count; i++) {
-        struct column column = page->columns[i];
+        struct page_column column = page->columns[i];
         for (uint32_t row = 0; column.size > 0 && row < count; row++)
             item_put(column, row, item_at(column, kept[row]));
     }
@@ -447,7 +449,7 @@ static void gather_scattered(const struct doc_pages *pages, unsigned column, str
     const uint8_t *places[BATCH_MAX];
     for (uint32_t i = 0; i < batch.count; i++) {
         const struct doc_page *page = find_page(&own, batch_id(batch, i));
-        struct column values = column_of(page, column);
+        struct page_column values = column_of(page, column);
         uint32_t row = page == NULL ? 0 : row_of(page, batch_id(batch, i), page->has_gaps);
         items[i] = values.mask;
         places[i] = values.words + row * values.size;
@@ -468,7 +470,7 @@ void doc_pages_gather(const struct doc_pages *pages, unsigned column, struct id_
     }
     for (uint32_t i = 0; i < batch.count;) {
         const struct doc_page *found = find_page(pages, batch_id(batch, i));
-        struct column values = column_of(found, column);
+        struct page_column values = column_of(found, column);
         uint32_t end = page_end(batch, i);
         if (found == NULL) {
             for (; i < batch.count && batch.offsets[i] < end; i++) items[i] = ITEM_NONE;

@@ -196,6 +196,7 @@ static inline float near_distance(near_node near)
     return distance;
 }
 
+void near_sort(near_node *nodes, size_t count);
 void node_prefetch_code(const struct vector_graph *graph, uint32_t node);
 /* The estimate from the codes if that can be trusted, and else the true distance. */
 float graph_distance(const struct vector_graph *graph, uint32_t a, uint32_t b, int64_t *work);
@@ -225,7 +226,6 @@ struct link_choice {
 /* Appends those of the sorted candidates to which no link leads the way, while there is room. */
 void graph_choose(const struct vector_graph *graph, const near_node *candidates,
                   size_t candidate_count, struct link_choice *choice, int64_t *work);
-void near_sort(near_node *nodes, size_t count);
 /* Begins a search for a node's own vector. If that fails to find it, the node is linked anew. */
 void graph_relink(struct vector_graph *graph, uint32_t node, struct vector vector, int64_t *work);
 

@@ -14,21 +14,6 @@
 
 /* ---- Choosing neighbours ---- */
 
-void near_sort(near_node *nodes, size_t count)
-{
-    /* Shell's sort with Knuth's gaps needs no calls, and the lists are short. */
-    size_t gap = 1;
-    while (gap < count / 9) gap = 3 * gap + 1;
-    for (; gap > 0; gap /= 3) {
-        for (size_t i = gap; i < count; i++) {
-            near_node near = nodes[i];
-            size_t at = i;
-            for (; at >= gap && nodes[at - gap] > near; at -= gap) nodes[at] = nodes[at - gap];
-            nodes[at] = near;
-        }
-    }
-}
-
 /* A link leads the way to a candidate if it ends nearer to it. But a short step says nothing of a
  * distant cluster: its end need have no link there, and the last such link would be dropped. */
 static bool leads_to(const struct vector_graph *graph, const struct link_choice *choice, size_t at,

@@ -104,6 +104,21 @@ float graph_search_distance(const struct graph_search *search, uint32_t node, in
 
 /* ---- The beam ---- */
 
+void near_sort(near_node *nodes, size_t count)
+{
+    /* Shell's sort with Knuth's gaps needs no calls, and the lists are short. */
+    size_t gap = 1;
+    while (gap < count / 9) gap = 3 * gap + 1;
+    for (; gap > 0; gap /= 3) {
+        for (size_t i = gap; i < count; i++) {
+            near_node near = nodes[i];
+            size_t at = i;
+            for (; at >= gap && nodes[at - gap] > near; at -= gap) nodes[at] = nodes[at - gap];
+            nodes[at] = near;
+        }
+    }
+}
+
 /* The beam is not empty, and has room for one node more than its capacity. */
 static void offer(struct graph_search *search, near_node near)
 {

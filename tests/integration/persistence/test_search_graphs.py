@@ -147,7 +147,8 @@ class Building(Case):
             found = 0
             for query, blob in zip(rows[COUNT:], blobs[COUNT:]):
                 truth = [round(math.dist(query, row) ** 2) for row in rows[:COUNT]]
-                reply = client.call("FT.SEARCH", "i", "*=>[KNN 10 @v $v HYBRID_POLICY BATCHES AS d]",
+                reply = client.call("FT.SEARCH", "i",
+                                    "*=>[KNN 10 @v $v HYBRID_POLICY BATCHES AS d]",
                                     "PARAMS", 2, "v", blob, "RETURN", 1, "d")
                 for key, (_, distance) in zip(reply[1::2], reply[2::2]):
                     self.assertEqual(int(distance), truth[int(key)])

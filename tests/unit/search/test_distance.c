@@ -153,7 +153,7 @@ TEST_LOOP(every_number_of_16_bits_is_read_written_and_rounded, VECTOR_BFLOAT16, 
 
 TEST_LOOP(an_infinity_is_found_at_every_place, 0, VECTOR_INT8)
 {
-    static const double largest[] = { FLT_MAX, DBL_MAX, 0x1.fep127, 65504 };
+    static const double largest[VECTOR_TYPE_COUNT] = { FLT_MAX, DBL_MAX, 0x1.fep127, 65504 };
     size_t each = vector_element_size(_i);
     char elements[9 * 8];
     for (size_t size = each; size <= 9 * each; size += each) {
