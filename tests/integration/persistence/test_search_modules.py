@@ -105,7 +105,6 @@ class ValkeyFiles(Case):
             (0, "words"): "ON HASH PREFIX 2 a b SCORE_FIELD rank STOPWORDS 1 warm PUNCTUATION ,. "
                           "MINSTEMSIZE 6 NOOFFSETS SKIPINITIALSCAN SCHEMA t TEXT WEIGHT 2.5 NOSTEM "
                           "WITHSUFFIXTRIE",
-            (0, "small"): "ON HASH SCHEMA v VECTOR FLAT 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2",
             (0, "docs"): "ON JSON SCHEMA $.c AS c TAG SEPARATOR ; CASESENSITIVE $.g AS g TAG "
                          "SEPARATOR , $.v AS v VECTOR FLAT 6 TYPE FLOAT32 DIM 3 DISTANCE_METRIC IP",
             (0, "first"): "ON HASH SCHEMA SORTABLE AS SORTABLE NUMERIC"})
@@ -190,6 +189,7 @@ class RedisFiles(Case):
                         "SORTABLE",
             (0, "filter"): "ON HASH FILTER @n>0 SCHEMA n NUMERIC",
             (0, "places"): "ON HASH LANGUAGE_FIELD l SCHEMA p GEO INDEXMISSING",
+            (0, "small"): "ON HASH SCHEMA v VECTOR FLAT 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2",
             (0, "docs"): "ON JSON SCHEMA $.g AS g TAG"})
         self.check_reasons(reasons, payload="PAYLOAD_FIELD", brief="TEMPORARY",
                            similar="synonyms", sound="PHONETIC", tongue="LANGUAGE",
