@@ -43,7 +43,7 @@ static bool count_group(struct term_counts *counts, struct term_group group, enu
 {
     if (!doc_frequency_step(&counts->scoring.frequency, &counts->plan.context, group)) return false;
     counts->result->doc_counts[counts->node->term_number][role] =
-        (uint64_t)(MAX(counts->scoring.frequency.result, 0) + 0.5);
+        (uint64_t)counts->scoring.frequency.result;
     return true;
 }
 

@@ -267,6 +267,8 @@ static void begin_at_entry(struct graph_search *search, int64_t *work)
     *work -= (int64_t)search->seen_mask / 128;
     search->count = search->next = 0;
     if (graph->entry == NODE_NONE) return;
+    /* As a neighbour it would get a coarse estimate, and so stand in the beam twice. */
+    search->seen[graph->entry & search->seen_mask] = graph->entry;
     search->level = node_state(graph, graph->entry)->level;
     search->beam[search->count++] =
         near_make(graph_search_distance(search, graph->entry, work), graph->entry);

@@ -282,8 +282,9 @@ TEST(a_field_that_few_documents_have_takes_no_column)
         tear_down();
         set_up();
         for (unsigned key = 0; key < 20000; key++) {
+            /* Such a number needs all eight bytes of a column. */
             struct search_value values[] = { { TEXT_FIELD, { 0 }, BYTES("a") },
-                                             { NUMBER_FIELD, { key } } };
+                                             { NUMBER_FIELD, { key + 0.1 } } };
             put_values(key, values, has_numbers && key % 100 == 0 ? 2 : 1);
         }
         bytes[has_numbers] = stats().bytes;
