@@ -24,7 +24,8 @@ struct search_catalog *catalog_create(struct keyspace *keyspace)
     list_init(&catalog->behind);
     list_init(&catalog->running_backfills);
     list_init(&catalog->waiting_backfills);
-    list_init(&catalog->large_runs);
+    list_init(&catalog->medium_scans.runs);
+    list_init(&catalog->large_scans.runs);
     heap_init(&catalog->timers);
     return catalog;
 }
@@ -36,7 +37,8 @@ void catalog_destroy(struct search_catalog *catalog)
     ensure(list_is_empty(&catalog->busy));
     ensure(catalog->lag.stale_count + catalog->lag.new_bytes + catalog->lag.behind_count == 0);
     ensure(catalog->lag.backfill_count + catalog->running_backfill_count == 0);
-    ensure(catalog->scan_bytes + catalog->old_values.bytes + catalog->moment_count == 0);
+    ensure(catalog->medium_scans.bytes + catalog->large_scans.bytes == 0);
+    ensure(catalog->old_values.bytes + catalog->moment_count == 0);
     catalog_garbage_destroy(catalog->garbage);
     search_document_fini(&catalog->document);
     heap_fini(&catalog->timers);

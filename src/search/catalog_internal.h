@@ -104,6 +104,11 @@ struct catalog_database {
     struct prefixes prefixes;
 };
 
+struct scan_queue {
+    struct list runs; /* of struct search_run, in the order in which they reached this size */
+    size_t bytes;     /* of their scans */
+};
+
 struct search_catalog {
     struct keyspace *keyspace; /* borrowed */
     struct keyspace_observer observer;
@@ -141,11 +146,12 @@ struct search_catalog {
     void *TEST_FIELD(moment_context);
 
     /* The memory of all queries. */
-    size_t request_bytes, scan_bytes;
+    size_t request_bytes;
     struct memory_quota old_values;
-    size_t moment_count;    /* that are open */
-    struct list large_runs; /* of struct search_run, in the order in which they became large */
-    uint64_t step_count;    /* of all runs */
+    size_t moment_count; /* that are open */
+    /* An ordinary query must not wait for one that is a hundred times as large. */
+    struct scan_queue medium_scans, large_scans;
+    uint64_t step_count; /* of all runs */
 };
 
 /* ---- catalog_entries.c ---- */

@@ -79,10 +79,11 @@
 #define SEARCH_GRAPH_WIDTH_MAX 8192u
 #define SEARCH_GRAPH_NODES_MAX 0x7fffffffu
 
-/* A request or a scan of more bytes than this is large. While all scans together have more than
- * their limit, the large ones run one after the other. Beyond theirs, large requests are refused.
- */
+/* Requests and scans up to the first size are never held back. Beyond their limit, larger requests
+ * are refused. Larger scans form two queues, which the second size divides. While those of one
+ * queue have more than their limit together, they run one after the other. */
 #define SEARCH_SMALL_SIZE_MAX    (64 * KIB)
+#define SEARCH_MEDIUM_SIZE_MAX   MIB
 #define SEARCH_SCANS_SIZE_MAX    (32 * MIB)
 #define SEARCH_REQUESTS_SIZE_MAX (128 * MIB)
 

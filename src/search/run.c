@@ -59,8 +59,9 @@ struct search_run {
 
     size_t request_bytes, scan_bytes; /* its parts of the catalog's sums */
     size_t uncounted_bytes;           /* as told to memory_waits */
-    struct list_link large_link;      /* in the catalog's list, once its scan has been large */
-    uint64_t last_step;               /* by the catalog's step_count */
+    struct scan_queue *queue;         /* for the most that its scan has had; NULL while small */
+    struct list_link queue_link;
+    uint64_t last_step; /* by the catalog's step_count */
     bool awaits_memory;
 };
 
@@ -83,14 +84,26 @@ static void count_request(struct search_run *run)
         run->why_failed = error_too_many_queries;
 }
 
+static void move_to_queue(struct search_run *run, struct scan_queue *queue)
+{
+    if (run->queue != NULL) run->queue->bytes -= run->scan_bytes;
+    list_remove(&run->queue_link);
+    run->queue = queue;
+    if (queue == NULL) return;
+    list_append(&queue->runs, &run->queue_link);
+    queue->bytes += run->scan_bytes;
+}
+
 static void set_scan_bytes(struct search_run *run, size_t bytes)
 {
     struct search_catalog *catalog = run->entry->catalog;
-    catalog->scan_bytes = catalog->scan_bytes - run->scan_bytes + bytes;
+    if (run->queue != NULL) run->queue->bytes = run->queue->bytes - run->scan_bytes + bytes;
     run->scan_bytes = bytes;
     tell_memory(run);
-    if (bytes > SEARCH_SMALL_SIZE_MAX && !list_link_is_in(&run->large_link))
-        list_append(&catalog->large_runs, &run->large_link);
+    if (bytes > SEARCH_MEDIUM_SIZE_MAX && run->queue != &catalog->large_scans)
+        move_to_queue(run, &catalog->large_scans);
+    else if (bytes > SEARCH_SMALL_SIZE_MAX && run->queue == NULL)
+        move_to_queue(run, &catalog->medium_scans);
 }
 
 /* Only the scan has allocated since `before`. Measuring it here misses none of its many parts. */
@@ -146,24 +159,25 @@ static void discard_scan(struct search_run *run)
     run->has_begun = run->has_all_rows = run->has_page = false;
 }
 
-static struct search_run *first_large_run(struct search_catalog *catalog)
+static struct search_run *first_in_queue(struct scan_queue *queue)
 {
-    return LIST_FIRST(&catalog->large_runs, struct search_run, large_link);
+    return LIST_FIRST(&queue->runs, struct search_run, queue_link);
 }
 
-static bool is_behind_another(struct search_run *run)
+/* The memory of a run that cannot wait is free before another has a step. */
+static bool is_behind_another(const struct search_run *run)
 {
-    return list_link_is_in(&run->large_link) && first_large_run(run->entry->catalog) != run;
+    return run->queue != NULL && !run->cannot_wait && first_in_queue(run->queue) != run;
 }
 
 /* Calls take turns. So if the first run has had no step since this one last had to wait, its call
  * stands still, as when its client is paused. It then gives up its memory and its place. */
 static void pass_stalled_run(struct search_run *run)
 {
-    struct search_run *first = first_large_run(run->entry->catalog);
+    struct search_run *first = first_in_queue(run->queue);
     if (first->last_step >= run->last_step) return;
     discard_scan(first);
-    list_remove(&first->large_link);
+    move_to_queue(first, NULL);
 }
 
 /* ---- The run ---- */
@@ -175,7 +189,7 @@ struct search_run *search_run_create(struct search_catalog *catalog, struct cata
     struct search_run *run = memory_alloc(sizeof(*run));
     *run = (struct search_run){ .entry = entry, .request = request, .slots = slots };
     list_append(&entry->runs, &run->link);
-    list_link_init(&run->large_link);
+    list_link_init(&run->queue_link);
     list_link_init(&run->waiting_link);
     catalog_derive(entry);
     if (request != NULL) count_request(run);
@@ -267,7 +281,7 @@ static void leave_entry(struct search_run *run)
     list_remove(&run->link);
     end_scan(run);
     run->entry->catalog->request_bytes -= run->request_bytes;
-    list_remove(&run->large_link);
+    move_to_queue(run, NULL);
     runs_release_definitions(run->entry);
     run->entry = NULL;
 }
@@ -450,7 +464,7 @@ static enum run_state step_source(struct search_run *run, int64_t *work, struct 
     }
     if (run->profile != NULL) run->profile->match_count = row_source_match_count(run->source);
     end_scan(run);
-    list_remove(&run->large_link);
+    move_to_queue(run, NULL);
     run->has_all_rows = true;
     return RUN_MORE;
 }
@@ -544,7 +558,7 @@ static void begin_anew(struct search_run *run)
     run->moment.needs_large = true;
 }
 
-/* While the scans have too much memory, only the first large one goes on. One that becomes large
+/* While the scans of a queue have too much memory, only its first one goes on. One that joins it
  * meanwhile is discarded, since a single step may reserve a whole heap. */
 enum run_state search_run_step(struct search_run *run, time_ms wall_ms, int64_t *work,
                                struct search_error *error)
@@ -554,13 +568,13 @@ enum run_state search_run_step(struct search_run *run, time_ms wall_ms, int64_t 
     struct search_catalog *catalog = run->entry->catalog;
     if (run->awaits_memory && is_behind_another(run)) pass_stalled_run(run);
     run->last_step = ++catalog->step_count;
-    /* The memory of a run that cannot wait is free before another has a step. */
-    bool is_full = catalog->scan_bytes > SEARCH_SCANS_SIZE_MAX && !run->cannot_wait;
-    run->awaits_memory = is_full && is_behind_another(run);
+    run->awaits_memory = is_behind_another(run) && run->queue->bytes > SEARCH_SCANS_SIZE_MAX;
     if (run->awaits_memory) return RUN_WAITS;
     enum run_state state =
         (run->profile != NULL ? advance_measured : advance)(run, wall_ms, work, error);
-    if (state == RUN_MORE && is_full && is_behind_another(run)) discard_scan(run);
+    if (state == RUN_MORE && is_behind_another(run) &&
+        run->queue->bytes - run->scan_bytes > SEARCH_SCANS_SIZE_MAX)
+        discard_scan(run);
     return state;
 }
 

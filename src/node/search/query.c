@@ -131,7 +131,7 @@ static bool begin_coordination(struct call *call, struct query *query)
 /* False: the call is answered. */
 static bool begin_run(struct call *call, struct query *query)
 {
-    struct catalog_entry *entry = query_find_index(call);
+    struct catalog_entry *entry = query_may_parse(call) ? query_find_index(call) : NULL;
     if (entry == NULL) return false;
     if (!query->is_local && !index_is_here(call, catalog_definition(entry))) return false;
     query->run = query_run_create(call, entry, &query->style, NULL, NULL);

@@ -53,6 +53,9 @@ struct catalog_entry *query_find_index(struct call *call);
 struct search_request *query_request_create(struct call *call,
                                             const struct search_definition *definition,
                                             const struct query_style *style);
+/* A long query takes many slices' time to parse, so a transaction whose time is up begins no more
+ * of them. False: the call is answered. */
+bool query_may_parse(struct call *call);
 /* Reads the call's request, and takes its TIMEOUT into `style`. With `page`, the run is for a part,
  * and that is set to the client's page. The run borrows `slots` (search/run.h). */
 struct search_run *query_run_create(struct call *call, struct catalog_entry *entry,

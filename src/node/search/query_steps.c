@@ -9,7 +9,9 @@
 
 /* The work of one slice: about 0.1 ms. */
 #define SLICE_WORK 10000
-/* The same while the simulator has queries crawl. */
+/* So much of a query is parsed in about that time. */
+#define SLICE_TEXT_SIZE KIB
+/* The work of a slice while the simulator has queries crawl. */
 #define CRAWL_WORK 60
 
 int64_t command_slice_work(const struct call *call)
@@ -130,6 +132,14 @@ static struct search_run *create_for_aggregation(struct call *call, struct catal
     struct search_run *run = search_run_create(index_catalog(call), entry, request, slots);
     search_run_aggregate(run, aggregation);
     return run;
+}
+
+bool query_may_parse(struct call *call)
+{
+    if (call_may_yield(call) || call_is_replayed(call)) return true;
+    size_t size = 0;
+    for (uint32_t i = 0; i < call->argc; i++) size += call->argv[i].size;
+    return size <= SLICE_TEXT_SIZE || call_may_go_on(call, node_of(call)->options.ticks(), 0);
 }
 
 struct search_run *query_run_create(struct call *call, struct catalog_entry *entry,

@@ -145,6 +145,28 @@ class Alone(eirtest.TestCase):
         self.assertIn("killed", str(client.read()))
         self.assertEqual(client.call("FT.SEARCH", "words", "w7x1", "NOCONTENT"), [1, b"w:7"])
 
+    def test_a_transaction_whose_time_is_up_parses_no_more_long_queries(self):
+        client = self.start_server(busy_reply_threshold=100).client()
+        load_words(client)
+        faulty = ("FT.SEARCH", "words", SLOW + "|(")
+        client.pipeline([("MULTI",), faulty, ("FT.SEARCH", "words", SLOW), faulty])
+        first, _, last = map(str, client.call("EXEC"))
+        self.assertIn("Syntax error", first)
+        self.assertIn("busy-reply-threshold", last)
+
+    def test_an_ordinary_query_does_not_wait_for_the_memory_of_huge_ones(self):
+        server = self.start_server()
+        client = server.client()
+        load_words(client)
+        wide = "|".join("w%dx%d" % (i, j) for i in range(20000) for j in range(2))
+        for _ in range(3):
+            self.enterContext(server.client()).send("FT.SEARCH", "words", wide + "|" + SLOW,
+                                                    "TIMEOUT", 0)
+        wait_until(lambda: int(client.info()["mem_not_counted_for_evict"]) > 64 * 2**20)
+        reply = client.call("FT.SEARCH", "words", "*", "SORTBY", "n", "NOCONTENT", "LIMIT", 5000, 1)
+        self.assertEqual(reply, [20000, b"w:5000"])
+        self.assertEqual(int(client.info()["blocked_clients"]), 3)
+
     def test_a_load_by_many_clients_ends_near_maxmemory(self):
         chance = random.Random(1)
         for index_count in 1, 500:
