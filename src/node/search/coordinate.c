@@ -31,9 +31,8 @@
 #define MARGIN_FIRST  2
 #define MARGIN_FACTOR 8
 
-/* It takes about half as long to find that a replica hangs. A query that must end sooner waits for
- * a replica only for a quarter of its time. */
-#define SHORT_TIMEOUT_MS 800
+/* A replica gets this part of a query's time. If it is slow, the rest suffices for its primary. */
+#define REPLICA_TIME_PART 4
 
 struct coordination {
     struct query_style style;
@@ -135,8 +134,8 @@ static void ask(struct coordination *coordination, struct call *call, struct byt
     request.may_omit = coordination->may_omit;
     if (request.reach != GATHER_MEMBER && !query_is_info(call))
         request.copies = &coordination->copies;
-    if (style->timeout_ms < SHORT_TIMEOUT_MS)
-        request.replica_patience_ms = (style->timeout_ms + 3) / 4;
+    request.replica_patience_ms =
+        (MIN(style->timeout_ms, INT32_MAX) + REPLICA_TIME_PART - 1) / REPLICA_TIME_PART;
     request.is_slow = has_windows || looks_like_knn(call);
     size_t index = coordination->gather_count++;
     coordination->gathers = memory_realloc(coordination->gathers, (index + 1) * sizeof(void *));

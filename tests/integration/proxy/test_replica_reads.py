@@ -154,6 +154,18 @@ class Shard(proxies.ProxyCase):
         replies = burst(self.clients, (*COUNT, "TIMEOUT", 340))
         self.assertEqual(replies, [[[self.written]]] * len(replies))
 
+    def test_a_query_leaves_a_slow_replica_while_it_still_has_time(self):
+        self.start()
+        self.writer.call("FT.CREATE", "t", "PREFIX", 1, "w:", "SCHEMA", "t", "TEXT")
+        self.writer.pipeline([("HSET", "w:%d" % i, "t", "word%d" % i) for i in range(1500)])
+        self.spread(self.query, "queries_served")
+        endless = "|".join("%%%%%%zzzzzzzz%d%%%%%%" % n for n in range(20000))
+        before = counter(self.primary, "reads_repeated")
+        for client in self.clients:
+            client.send("FT.SEARCH", "t", endless, "TIMEOUT", 16000)
+        wait_until(lambda: counter(self.primary, "reads_repeated") > before)
+        self.assertRegex(self.writer.info("commandstats")["cmdstat_ft.search"], "failed_calls=0")
+
     def test_a_replica_with_a_lower_limit_on_requests_costs_no_error(self):
         self.start(replica_reads="all")
         self.spread(self.get, "reads_served")
