@@ -638,6 +638,12 @@ void backlog_set_idle(struct backlog *backlog, bool is_idle)
     memory_change(backlog, 0);
 }
 
+size_t backlog_growth_left(const struct backlog *backlog)
+{
+    if (!backlog_is_started(backlog) || backlog->is_idle) return 0;
+    return backlog->size_max - MIN(backlog->size_max, backlog_held(backlog));
+}
+
 void backlog_leave_out(struct backlog *backlog, size_t size)
 {
     int64_t from = backlog->lineage.offset - (int64_t)size;

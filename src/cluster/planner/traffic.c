@@ -123,7 +123,7 @@ static void relieve(struct census *census, struct census_shard *shard, uint64_t 
     plan_note(census, "node %.40s takes %u %% of a core, and the mean is %u %%; %s",
               ID_OF(shard->primary), (unsigned)(shard->cpu_us_per_s / 10000),
               (unsigned)(mean / 10000),
-              !can_move                   ? "its busy slots are pinned, recently moved or too large"
+              !can_move ? "its busy slots are pinned, have just moved, or find no free memory"
               : census->shape->rebalances ? "slots will move if that lasts"
                                           : "cluster-rebalance would move slots");
 }

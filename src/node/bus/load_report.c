@@ -280,7 +280,7 @@ static void answer(struct node *node, struct load_report *report)
     report->answer_due_ms = 0;
     uint64_t *slot_bytes = report->is_known ? estimate_slots(node, report) : NULL;
     uint32_t *slot_cpu = NULL;
-    struct cluster_load load = { .used_bytes = load_used_bytes(node),
+    struct cluster_load load = { .used_bytes = load_planned_bytes(node),
                                  .limit_bytes = load_limit_bytes(node),
                                  .slot_bytes = slot_bytes };
     if (slot_bytes != NULL) {

@@ -3,6 +3,7 @@
 
 #include "base/memory.h"
 #include "node/core/state.h"
+#include "repl/backlog.h"
 
 /* The share of the machine's memory that counts as available for data. The rest is for buffers and
  * fragmentation. */
@@ -12,6 +13,12 @@ uint64_t load_used_bytes(const struct node *node)
 {
     size_t (*simulated)(void) = node->options.snapshot_memory;
     return simulated != NULL ? simulated() : memory_lasting();
+}
+
+uint64_t load_planned_bytes(const struct node *node)
+{
+    bool is_simulated = node->options.snapshot_memory != NULL; /* and has no backlog in it */
+    return load_used_bytes(node) + (is_simulated ? 0 : backlog_growth_left(node->backlog));
 }
 
 uint64_t load_machine_limit_bytes(const struct node *node)

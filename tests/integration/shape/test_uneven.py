@@ -47,6 +47,19 @@ class Memory(PlannerCase):
         self.expect_shape(cluster, 2, 0)
         data.check()
 
+    def test_a_shrink_leaves_room_for_the_backlog_that_its_moves_will_fill(self):
+        cluster = self.form(2, 2, repl_backlog_size=16384)
+        data, asked = Data(cluster).write(4000), cluster.nodes[0]
+        for node in cluster.nodes:
+            node.call("CONFIG", "SET", "maxmemory", 30 * MIB, "repl-backlog-size", 12 * MIB)
+        order(asked, "SCALE", "SHARDS", 1)
+        wait_plan(asked, state="waiting", reason=lambda reason: "would not fit" in reason)
+        self.assertEqual(exports(cluster), 0)
+        for node in cluster.nodes:
+            node.call("CONFIG", "SET", "repl-backlog-size", MIB)
+        self.expect_shape(cluster, 1, 1)
+        data.check()
+
     def test_the_slot_of_a_large_tenant_gets_room_and_is_named(self):
         cluster = self.form(3, 1, maxmemory=40 * MIB)
         data, asked = Data(cluster).write(3000), cluster.nodes[0]
