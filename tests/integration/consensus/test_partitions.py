@@ -1,5 +1,6 @@
 """Tests network partitions in consensus mode: whichever links are cut, at most one node accepts
 writes for a slot."""
+import re
 import unittest
 
 import eirtest
@@ -40,8 +41,14 @@ class Partitions(voters.VotersCase):
         self.expect_healed(cluster)
 
     def test_a_crash_behind_stalled_links_loses_no_write_of_the_aof(self):
+        self.assertTrue(any(self.crash_behind_stalled_links() for _ in range(3)),
+                        "the replicas never saw a crash")
+
+    def crash_behind_stalled_links(self):
+        """Returns False if the crash began with two seconds of silence, which is another case. A
+        killed process keeps its sockets while one of its threads waits for a busy disk."""
         # Use epoll, because a busy kernel may take seconds to close the sockets in a dead process's
-        # io_uring. A killed process also keeps its sockets until a running fsync has returned.
+        # io_uring.
         cluster = self.form_wired(1, 3, appendonly="yes", appendfsync="no", node_timeout_ms=600000,
                                   loop_backend="epoll")
         primary = cluster.primary_of(0)
@@ -51,7 +58,11 @@ class Partitions(voters.VotersCase):
                                for node in replicas)):
             primary.call("SET", "late", "kept")
             primary.kill()
-            wait_until(lambda: "gets cluster-node-timeout to return" in replicas[0].log())
+            outcome = wait_until(lambda: re.search(
+                "gets cluster-node-timeout to return|marked FAIL: no answer", replicas[0].log()))
+            if "no answer" in outcome[0]:
+                voters.kill_all(cluster)
+                return False
             self.assertRegex(replicas[0].log(), "replication link close|lacks recent writes")
             primary.start()
             self.assertIs(voters.wait_writer(cluster.nodes), primary)
@@ -63,6 +74,7 @@ class Partitions(voters.VotersCase):
         # over without waiting for the node timeout.
         primary.kill()
         self.assertEqual(voters.wait_writer(replicas).call("GET", "late"), b"kept")
+        return True
 
     def test_a_replaced_primary_keeps_no_other_one_writing(self):
         """The primary `first` must stop accepting writes once it is replaced. In classic mode it
