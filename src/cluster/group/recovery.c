@@ -470,7 +470,12 @@ static bool is_loss(const struct cluster *cluster, const struct recovery_verdict
     if (peer_is_replica(cluster->me))
         return verdict->row == ROW_NO_DATA && !verdict->node->is_eligible;
     if (verdict->node->is_up_to_date) return false;
-    return lineage_is_ahead_of(cluster, &verdict->node->position);
+    if (lineage_is_ahead_of(cluster, &verdict->node->position)) return true;
+    /* The record may be half a minute old. The voters know of later writes, unless they have
+     * restarted too. Then nothing says that a replica's files have them all. */
+    if (verdict->node->is_primary || cluster->lineage.is_unsure) return false;
+    return verdict->node->position.offset < cluster->group->recovery.needed_offset ||
+           (!verdict->node->is_eligible && !cluster->lineage.has_stopped_cleanly);
 }
 
 static void decide(struct cluster *cluster)

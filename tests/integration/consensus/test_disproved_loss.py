@@ -56,6 +56,21 @@ class Disproof(voters.VotersCase):
         for node in cluster.nodes:
             wait_until(lambda node=node: not is_reported(node), 20, "the report has ended")
 
+    def test_a_replica_with_a_snapshot_does_not_hide_the_writes_after_it(self):
+        """The primary's own record of its data is older than that snapshot."""
+        cluster = self.form(1, 3)
+        primary, replica, _ = shard_of(cluster)
+        primary.call("SET", "saved", "x" * 1000)
+        eirtest.wait_replicated(primary, 2)
+        replica.call("SAVE")
+        primary.call("SET", "lost", 1)
+        voters.kill_all(cluster)
+        for node in cluster.nodes:
+            node.start()
+        self.assertIs(voters.wait_writer(cluster.nodes), replica)
+        self.assertEqual([replica.call("EXISTS", key) for key in ("saved", "lost")], [1, 0])
+        wait_until(lambda: health(replica)["kinds"] & {"loss", "given-up"})
+
     def test_the_report_ends_everywhere_and_for_good(self):
         cluster, *nodes = self.give_up_two()
         self.expect_end(cluster, *nodes)
