@@ -17,6 +17,8 @@ const char *os_disk_temporary_directory(void);
 /* The name that a new file takes to replace this one: the name itself, or where its links lead;
  * owned by the caller. NULL for a device, a pipe and the like, which are written to instead. */
 char *os_disk_name_to_replace(const char *name);
+/* Whether both names exist, and lead to one file. */
+bool os_disk_is_same_file(const char *first, const char *second);
 /* Lets the same people read and write `name` as `model`, if there is one. `has_owner` is false
  * where the model's owner or group is not ours to give. */
 NODISCARD enum err os_disk_copy_permissions(const char *name, const char *model, bool *has_owner);

@@ -164,6 +164,8 @@ static bool takes_options(const struct check_options *options, enum check_verb v
              (!options->has_stats || options->is_json))
         fprintf(stderr, "%s needs --stats, without --json\n",
                 options->output != NULL ? "--output" : "--format");
+    else if (options->output != NULL && os_disk_is_same_file(options->output, options->file))
+        fprintf(stderr, "--output would overwrite the file that is checked\n");
     else
         return true;
     return false;

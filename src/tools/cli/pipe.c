@@ -58,14 +58,21 @@ static void append_mark(struct pipe *pipe)
     resp_write_command(&pipe->pending, 2, argv);
 }
 
+static void count_error(struct pipe *pipe, const struct resp_value *value)
+{
+    if (value->type != RESP_ERROR) return;
+    hide_progress(pipe);
+    fprintf(stderr, "%s\n", value->text.data);
+    ++pipe->errors;
+}
+
 static void count_reply(struct pipe *pipe, const struct resp_value *value)
 {
     if (value->type == RESP_PUSH) return;
-    if (value->type == RESP_ERROR) {
-        hide_progress(pipe);
-        fprintf(stderr, "%s\n", value->text.data);
-        ++pipe->errors;
-    }
+    count_error(pipe, value);
+    /* A command of a transaction fails inside the reply of EXEC. */
+    for (size_t i = 0; value->type == RESP_ARRAY && i < value->count; ++i)
+        count_error(pipe, &value->items[i]);
     struct bytes mark = bytes_of(pipe->mark, MARK_SIZE);
     if (pipe->has_ended_input && value->type == RESP_BULK && bytes_equal(value->text, mark)) {
         if (!cli_options_wants_json(pipe->link->options))

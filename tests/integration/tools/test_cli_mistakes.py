@@ -116,6 +116,7 @@ class Mistakes(eirtest.TestCase):
                 (["--stats", aof], "--stats is no option of the check of an AOF"),
                 (["--output", folder / "out", aof], "--output is no option of the check of an AOF"),
                 (["--output", folder / "out", rdb], "--output needs --stats"),
+                (["--stats", "--output", f"{folder}/./dump.rdb", rdb], "would overwrite"),
                 (["--format", "csv", rdb], "--format needs --stats"),
                 (["--fix", meta], "--fix is no option of the check of metadata"),
                 (["--fix", "-"], "--fix is no option of the check of standard input")):

@@ -231,6 +231,11 @@ class Pipe(cli.TestCase):
         done = self.ours(server, "--pipe", "--json", data=b"PING\r\n")
         self.assertEqual(done.out, b'{"errors":0,"replies":1}\n')
 
+    def test_an_error_inside_a_transaction_counts(self):
+        done = self.ours(self.start_server(), "--pipe", data=b"MULTI\nSET k v\nINCR k\nEXEC\n")
+        self.assertEqual((done.status, done.out.splitlines()[-1]), (1, b"errors: 1, replies: 4"))
+        self.assertIn(b"not an integer", done.err)
+
     def test_a_server_that_fails_is_an_error(self):
         for replies in ([], [b"HTTP/1.1 400 Bad Request\r\n"], [b"+OK\r\n"]):
             with self.subTest(replies=replies), cli.Mock(*replies) as mock:
