@@ -365,6 +365,14 @@ static bool is_set_locked(const struct formation *formation)
     return agreement->phase >= FORMATION_LOCKED;
 }
 
+static bool tells_of_known_node(const struct cluster *cluster,
+                                const struct cluster_message *message)
+{
+    for (uint32_t i = 0; i < message->gossip_count; i++)
+        if (peers_find(cluster, &message->gossip[i].id) != NULL) return true;
+    return false;
+}
+
 /* Judges an unknown node that has answered a handshake. Only with the result SEED_ANSWERED may it
  * become a known peer. */
 static enum seed_state judge_stranger(const struct cluster *cluster, const struct peer *placeholder,
@@ -384,6 +392,11 @@ static enum seed_state judge_stranger(const struct cluster *cluster, const struc
     bool is_member = !is_open && cluster->slots_assigned > 0;
     if (is_member && message->eir.is_present && message->eir.cluster_id != cluster->cluster_id &&
         introduction_shows_past(message))
+        return SEED_OTHER_NAME;
+    /* Two clusters that were built by hand have no ids to tell them apart. So a node that is in one
+     * meets only a seed that has a member in common with it. The next probe gets other gossip. */
+    if ((is_member || formation->membership == MEMBERSHIP_JOINED) && cluster->cluster_id == 0 &&
+        introduction_shows_past(message) && !tells_of_known_node(cluster, message))
         return SEED_OTHER_NAME;
     /* A seed that runs Eir needs no further check here, because identity_is_foreign keeps two Eir
      * clusters from merging. */

@@ -39,6 +39,21 @@ class Identity(eirtest.TestCase):
         moves = [line for line in nodes[1].log().splitlines() if "now 127.0.0.1:" in line]
         self.assertEqual(moves, [])
 
+    def test_seeds_in_two_clusters_that_were_built_by_hand_do_not_merge_them(self):
+        clusters = [self.start_cluster(shards=2, replicas=0) for _ in range(2)]
+        seeds = tuple("127.0.0.1:%d" % cluster.nodes[0].port for cluster in clusters)
+        node = self.start_server(cluster_enabled="yes", cluster_seeds=seeds)
+
+        def sizes():
+            return sorted(len(eirtest.cluster_nodes(one.client()))
+                          for cluster in clusters for one in cluster.nodes)
+        for _ in range(2):  # a member that restarts asks its seeds again
+            pongs = int(node.client().cluster_info().get("cluster_stats_messages_pong_received", 0))
+            wait_until(lambda: int(node.client().cluster_info().get(
+                "cluster_stats_messages_pong_received", 0)) > pongs + 6)
+            wait_until(lambda: sizes() == [2, 2, 3, 3], what=sizes)
+            node.restart()
+
     def test_of_a_node_and_a_copy_of_its_directory_the_first_serves(self):
         cluster = self.start_cluster(save=["3600 1"])
         first = cluster.primary_of(0)
