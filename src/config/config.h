@@ -77,6 +77,9 @@ static inline const char *config_user_keyword(const struct config_user *user)
 {
     return user->is_role ? "role" : "user";
 }
+/* The users must be sorted. Returns NULL if none has the name. */
+const struct config_user *config_users_find(const struct config_users *users, struct bytes name,
+                                            bool is_role);
 void config_users_clear(struct config_users *users);
 /* For an error: without its rules, among which are passwords. */
 void config_user_print_redacted(const struct config_user *user, struct buffer *into);

@@ -142,8 +142,6 @@ static inline struct bytes config_name_in(struct bytes word)
 struct config_user *config_users_add(struct config_users *users, struct config_user line);
 /* When all are read: NULL, or a line that declares its user a second time. */
 const struct config_user *config_users_sort(struct config *config);
-const struct config_user *config_users_find(const struct config_users *users, struct bytes name,
-                                            bool is_role);
 void config_user_print(const struct config_user *user, struct buffer *into);
 
 #endif

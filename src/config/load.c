@@ -34,7 +34,7 @@ struct parser {
     size_t file_size;           /* what stands behind it in the text came with the command line */
     size_t options_offset;      /* where the --options begin, behind standard input */
     bool is_argument;           /* the line at hand is one of them, unless it is included */
-    bool has_password_in_file;  /* before the arguments */
+    bool has_had_password;      /* by any line so far */
     bool has_password_argument; /* an argument has set requirepass, or included a file that did */
     struct bytes line;          /* at hand */
     int64_t number;
@@ -157,8 +157,7 @@ static bool option_read(struct parser *parser, const struct config_row *row,
             parser->depth > 0;
     if (row->offset == offsetof(struct config, requirepass)) {
         parser->has_password_argument = parser->is_argument;
-        if (!parser->is_argument)
-            parser->has_password_in_file = parser->config->requirepass.size > 0;
+        parser->has_had_password |= parser->config->requirepass.size > 0;
     }
     if (row->offset == offsetof(struct config, cluster_secret_required))
         parser->config->names_secret_required = true;
@@ -501,19 +500,18 @@ bool config_fits_memory(const struct config *config, size_t memory_total,
     return false;
 }
 
-/* The environment's password overrides the file. An argument overrides both, but not with an
- * empty password: that is what a variable which is not set leaves in a command. */
+/* The environment's password overrides the file, and an argument overrides both. But an empty
+ * password overrides none: that is what a variable which is not set leaves in a command or file. */
 static bool password_take(struct parser *parser, struct bytes password)
 {
     struct config_secret *secret = &parser->config->requirepass;
-    bool is_given = password.size > 0 || parser->has_password_in_file;
-    if (parser->has_password_argument && secret->size == 0 && is_given) {
+    if (password.size == 0 || parser->has_password_argument) {
+        if (secret->size > 0 || (password.size == 0 && !parser->has_had_password)) return true;
         parser->error->kind = CONFIG_ERROR_WHOLE;
         return config_refuse(&parser->error->reason,
-                             "The file, EIR_PASSWORD or EIR_PASSWORD_FILE gives a password, and an "
-                             "empty --requirepass lets everybody in: remove one of them");
+                             "A file, an option, EIR_PASSWORD or EIR_PASSWORD_FILE gives a password, "
+                             "and an empty requirepass lets everybody in: remove one of them");
     }
-    if (password.size == 0 || parser->has_password_argument) return true;
     bool is_read = option_read(parser, config_row_find(BYTES("requirepass")), &password, 1);
     ensure(is_read);
     secret->is_from_elsewhere = true;

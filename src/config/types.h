@@ -177,7 +177,7 @@ struct config_user {
     int64_t line;
     enum config_origin origin;
     bool is_role;
-    bool is_implied; /* by requirepass: written only in place of an older line */
+    bool is_implied; /* by requirepass or an include: written only in place of an older line */
 };
 
 struct config_users {

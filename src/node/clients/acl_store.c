@@ -20,6 +20,7 @@ struct acl_store {
     bool is_open_to_all; /* anyone can connect without a password, and a warning has been logged */
     bool follows_requirepass; /* the default user's password is not one that a line spells out */
     struct buffer stored_requirepass; /* what a restart would read, as far as this node knows */
+    struct config_users included;     /* the users of included files, as printed at the start */
 };
 
 static struct acl_store *users_of(const struct node *node)
@@ -331,6 +332,32 @@ static bool line_read(const struct node *node, const struct config_user *line,
     return false;
 }
 
+static void note_included(const struct node *node, const struct config_users *lines)
+{
+    struct buffer text = { 0 };
+    for (size_t i = 0; i < lines->count; i++) {
+        const struct config_user *line = &lines->items[i];
+        if (line->origin != CONFIG_FROM_INCLUDE || line->is_role) continue;
+        const struct acl_user *user =
+            acl_users_find(&engine_acl(node->engine)->users, line->words[0]);
+        buffer_clear(&text);
+        if (user != NULL && print_line(node, user, requirepass_of(node), &text))
+            config_users_add_line(&users_of(node)->included, buffer_bytes(&text));
+    }
+    buffer_fini(&text);
+}
+
+/* A copy of such a line would override later changes of its file, such as a new password. */
+static bool is_as_included(const struct node *node, const struct config_user *line)
+{
+    const struct config_user *included =
+        config_users_find(&users_of(node)->included, line->words[0], line->is_role);
+    bool is_equal = included != NULL && included->count == line->count;
+    for (size_t i = 1; is_equal && i < line->count; i++)
+        is_equal = bytes_equal(included->words[i], line->words[i]);
+    return is_equal;
+}
+
 static bool lines_load(struct node *node)
 {
     struct config_users *lines = &node->config->users;
@@ -347,6 +374,7 @@ static bool lines_load(struct node *node)
     if (is_read) note_lines(node, &users, &terms);
     acl_words_fini(&redis_rules);
     if (is_read) install_users(node, &users);
+    if (is_read) note_included(node, lines);
     acl_users_fini(&users);
     config_users_clear(lines);
     return is_read;
@@ -383,7 +411,8 @@ static void lines_of_users(const struct node *node, struct config *config)
         buffer_clear(&text);
         if (!print_line(node, sorted[i], requirepass, &text)) continue;
         struct config_user *line = config_users_add_line(&config->users, buffer_bytes(&text));
-        line->is_implied = is_implied(node, sorted[i], requirepass_of(node));
+        line->is_implied =
+            is_implied(node, sorted[i], requirepass_of(node)) || is_as_included(node, line);
     }
     buffer_fini(&text);
     memory_free(sorted);
@@ -409,6 +438,7 @@ static enum err acl_store_open(struct node *node, char *why)
 static void acl_store_destroy(struct node *node)
 {
     buffer_fini(&users_of(node)->stored_requirepass);
+    config_users_clear(&users_of(node)->included);
 }
 
 const struct service acl_store_service = {

@@ -35,13 +35,18 @@ class Sources(eirtest.TestCase):
         self.expect_passwords(server.restart(), ["argument"], [" a\n\"b"])
         server.stop()
         server.words[-1] = ""
-        self.assertIn("an empty --requirepass lets everybody in", self.refuse_to_start(server))
+        self.assertIn("an empty requirepass lets everybody in", self.refuse_to_start(server))
 
-    def test_an_empty_argument_does_not_erase_the_password_of_the_file(self):
+    def test_an_empty_password_erases_no_earlier_one(self):
         server = self.with_files("requirepass file")
         server.words += ["--requirepass", ""]
-        self.assertIn("an empty --requirepass lets everybody in", self.refuse_to_start(server))
-        server = self.with_files("requirepass file\nrequirepass ''")
+        self.assertIn("an empty requirepass lets everybody in", self.refuse_to_start(server))
+        for lines, words in (("requirepass file\nrequirepass ''", []),
+                             ("", ["--requirepass", "a", "--requirepass", ""])):
+            server = self.with_files(lines)
+            server.words += words
+            self.assertIn("an empty requirepass lets everybody in", self.refuse_to_start(server))
+        server = self.with_files("requirepass ''")
         server.words += ["--requirepass", ""]
         self.assertEqual(server.start().call("PING"), "PONG")
 
@@ -132,6 +137,13 @@ class Sources(eirtest.TestCase):
         self.write(server, "secret.conf", "requirepass b\nprimaryauth b")
         self.expect_passwords(server.restart(), ["b"], ["a"])
         self.assertEqual(server.client(password="b").call("CONFIG", "GET", "primaryauth")[1], b"b")
+
+    def test_a_rewrite_does_not_freeze_an_included_user(self):
+        server = self.with_files("include users.conf")
+        self.write(server, "users.conf", "user default on >a ~* +@all")
+        server.start().client(password="a").call("CONFIG", "REWRITE")
+        self.write(server, "users.conf", "user default on >b ~* +@all")
+        self.expect_passwords(server.restart(), ["b"], ["a"])
 
     def test_a_password_that_only_the_acl_file_can_keep_is_saved(self):
         server = self.with_files(users="").start()
