@@ -6,7 +6,8 @@ set -eu
 # Process 1 may also be a shell that will start the server, or the init process of `docker run --init`.
 server='(eir|valkey|redis)-server'
 entry='docker-entrypoint.sh'
-start="(-c|--|;|&&|exec) +(env +)?([^ ]+=[^ ]* +)*([^ ]*/)?(($entry +)?${server}[ ;]|$entry +-)"
+before='(-c +|-- +|[;&|] *|exec +)((then|else|do|env|nice) +|[^ ]+=[^ ]* +)*'
+start="$before([^ ]*/)?(($entry +)?${server}[ ;]|$entry +(-|[^ ]*[.]conf))"
 if grep -qsxE "$server|docker-entrypoi" /proc/[0-9]*/comm ||
     tr '\0\n' ' ;' < /proc/1/cmdline |
     grep -qE "($entry cluster|eir-cli --entrypoint) |$start"; then

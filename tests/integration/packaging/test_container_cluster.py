@@ -232,6 +232,11 @@ class Container(unittest.TestCase):
         self.runtime.stdout.readline()
         self.assertFalse(self.is_healthy())
 
+    def test_nor_is_one_on_a_later_line_of_the_command(self):
+        self.start("sh", "-c", "echo\nread -r _\nnice eir-server")
+        self.runtime.stdout.readline()
+        self.assertFalse(self.is_healthy())
+
     def test_nor_is_one_that_a_shell_will_start_by_the_entry_point(self):
         self.start("sh", "-c", "echo; read -r _ && exec env A=b docker-entrypoint.sh eir-server\n")
         self.runtime.stdout.readline()
