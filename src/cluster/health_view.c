@@ -61,6 +61,17 @@ static bool is_report_due(const struct cluster *cluster, const struct peer *peer
     return is_new(cluster, peer->inbound, 0) || is_new(cluster, peer->heartbeat.link, 0);
 }
 
+static bool shares_address(const struct cluster *cluster, const struct peer *probe)
+{
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer != probe && peer->address.bus_port == probe->address.bus_port &&
+            strcmp(peer->address.ip, probe->address.ip) == 0)
+            return true;
+    }
+    return false;
+}
+
 static struct health_node describe(const struct cluster *cluster, const struct peer *peer,
                                    time_ms timeout_ms, bool is_voter_new)
 {
@@ -72,6 +83,11 @@ static struct health_node describe(const struct cluster *cluster, const struct p
                                 .is_connected = peer_is_connected(peer),
                                 .has_replica = peer->replica_count > 0 };
     node.name.id = peer->id.hex;
+    if (peer->flags & NODE_HANDSHAKE) {
+        /* The probe of a seed is no further node if a member has that address. */
+        if (node.is_outdated) node.is_outdated = !shares_address(cluster, peer);
+        node.contact_ms = peer->created_ms;
+    }
     if (peer == cluster->me || (peer->flags & NODE_HANDSHAKE)) return node;
     bool is_silent = peer->ping_sent_ms != 0 && cluster->now_ms - peer->ping_sent_ms > timeout_ms;
     node.contact = peer_is_failed(peer)             ? CONTACT_FAILED

@@ -82,6 +82,7 @@ class Bus(eirtest.TestCase):
         for member in others:
             answer_all(self, member.port + 10000, (SAMPLES / "pong").read_bytes())
         node.options["http-port"] = port = eirtest.free_port()
+        node.options["cluster-seeds"] = "127.0.0.1:%d" % others[0].port
         node.start()
         wait_until(lambda: re.search(CURE, pages.ask(port, "/ready")[1]))
         # Without the rule, a node that reaches nobody is ready after three seconds.
@@ -89,6 +90,7 @@ class Bus(eirtest.TestCase):
         self.assertEqual(pages.ask(port, "/ready")[0], 503)
         health = str(node.call("CLUSTER", "HEALTH"))
         self.assertLess(health.index("'outdated'"), health.index("'no-quorum'"))
+        self.assertEqual(health.count("'outdated'"), 2, health)
 
 
 class Replication(sites.TestCase):
