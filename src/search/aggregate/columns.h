@@ -23,6 +23,7 @@ struct pipeline_reader {
     ptrdiff_t last_sort;
     enum { COUNTED_BY_DEFAULT, COUNTED_BY_MAX, COUNTED_BY_LIMIT } sort_count;
     bool has_filtered;
+    bool has_count; /* any step has had a MAX or LIMIT */
 };
 
 /* Makes room for one more zeroed item. The capacity is the next power of two. */

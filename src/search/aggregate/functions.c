@@ -126,17 +126,17 @@ static int outcome_of(int order)
     return order < 0 ? IS_LESS : order > 0 ? IS_GREATER : IS_EQUAL;
 }
 
-/* A text is compared with a number as a number if it is one, and otherwise both are texts. */
+/* A text is compared with a number as a number. One that is none is not greater, nor less. */
 static int compare(struct datum a, struct datum b)
 {
     if (!datum_exists(a) || !datum_exists(b))
         return datum_exists(a) == datum_exists(b) ? IS_EQUAL : IS_UNORDERED;
     struct numeric x, y;
-    bool has_number = a.kind == DATUM_NUMBER || b.kind == DATUM_NUMBER;
-    if (has_number && datum_to_number(a, &x) && datum_to_number(b, &y))
-        return isunordered(x.real, y.real) ? IS_UNORDERED : outcome_of(numeric_compare(x, y));
-    char digits[2][NUMBER_DOUBLE_MAX];
-    return outcome_of(bytes_compare(text_of(a, digits[0]), text_of(b, digits[1])));
+    if (a.kind != DATUM_NUMBER && b.kind != DATUM_NUMBER)
+        return outcome_of(bytes_compare(a.bytes, b.bytes));
+    if (!datum_to_number(a, &x) || !datum_to_number(b, &y) || isunordered(x.real, y.real))
+        return IS_UNORDERED;
+    return outcome_of(numeric_compare(x, y));
 }
 
 static struct datum run_comparison(const struct function_call *call)

@@ -171,6 +171,7 @@ static bool read_sort(struct pipeline_reader *reader)
         reader->sort_count = max > 0 ? COUNTED_BY_MAX : COUNTED_BY_DEFAULT;
         if (max > 0) step->end = max;
     }
+    reader->has_count |= max > 0;
     if (pipeline_has_older_member(reader)) {
         /* Only for 0.6: MAX narrows a LIMIT, and the default holds before any step. */
         if (reader->sort_count == COUNTED_BY_DEFAULT) step->end = DEFAULT_SORTED_COUNT;
@@ -197,7 +198,7 @@ static bool read_limit(struct pipeline_reader *reader)
     step->offset = MIN(step->offset + offset, step->end);
     step->end = MIN(step->offset + count, step->end);
     reader->sort_count = COUNTED_BY_LIMIT;
-    reader->has_collected = true;
+    reader->has_collected = reader->has_count = true;
     return true;
 }
 
@@ -487,8 +488,7 @@ static void end_steps(struct pipeline_reader *reader)
     ptrdiff_t counting = reader->last_sort;
     /* The default is the size of a reply's page, as in FT.SEARCH. It never hides rows from a step
      * that selects or counts them, nor from a cursor. */
-    if (counting >= 0 && reader->sort_count == COUNTED_BY_DEFAULT && !reader->has_filtered &&
-        !pipeline->has_cursor)
+    if (counting >= 0 && !reader->has_count && !reader->has_filtered && !pipeline->has_cursor)
         pipeline->steps[counting].end = DEFAULT_SORTED_COUNT;
     if (counting < 0 || (size_t)counting + 1 < pipeline->step_count) add_sort(reader);
     pipeline->steps[counting < 0 ? reader->last_sort : counting].gives_total = true;

@@ -248,8 +248,10 @@ static struct datum load_path(struct row_source *source, const struct pipeline_l
     space->row_work += WORK_PER_JSON_WORK * selection->work;
     if (fault != JSON_OK) workspace_fail(space, "The JSON paths of LOAD take too much work");
     if (selection->matches.count == 0) return (struct datum){ 0 };
+    /* Only for 0.6: the last condition. */
+    bool is_shown = load->form == FORM_SHOWN || space->has_older_member;
+    bool takes_all = (is_shown && source->pipeline->has_all_matches) || load->form == FORM_ELEMENTS;
     /* The text is printed before it is kept, so there must be room for it first. */
-    bool takes_all = source->pipeline->has_all_matches || load->form == FORM_ELEMENTS;
     size_t size = takes_all ? selection->size : selection->matches.items[0].size;
     if (!workspace_spend(space, size) || !workspace_take(space, size)) return (struct datum){ 0 };
     workspace_give(space, size);

@@ -63,11 +63,26 @@ class OneServer(eirtest.TestCase):
                 ("MAX 10 FILTER @n>3 LIMIT 2 20", range(6, 10))):
             self.assertEqual(self.column("SORTBY 1 @n " + steps), [str(n) for n in wanted], steps)
         self.assertEqual(self.column("LIMIT 10 2 SORTBY 1 @n MAX 10"), ["10", "11"])
+        for count in "LIMIT 0 15", "MAX 15":
+            self.assertEqual(self.column("SORTBY 2 @n DESC %s SORTBY 1 @n" % count),
+                             [str(n) for n in range(25, 40)])
         for steps, count in ("", 40), ("MAX 30", 30):
             first, cursor = self.ask("WITHCURSOR COUNT 25 SORTBY 1 @n " + steps)
             second, cursor = decoded(self.client.call("FT.CURSOR", "READ", "hash", cursor))
             self.assertEqual((first[1:] + second[1:], cursor),
                              ([["n", str(n)] for n in range(count)], 0))
+
+    def test_a_word_is_neither_greater_nor_less_than_a_number(self):
+        self.fill("hash", "SCHEMA g TAG", [{"x": x} for x in (9, 100, "on request", "!")])
+        for operator, wanted in (">", ["100"]), ("<", ["9"]), ("!=", ["!", "100", "9", "on request"]):
+            self.assertEqual(sorted(self.column("LOAD 1 @x FILTER @x%s50" % operator)), wanted)
+
+    def test_steps_see_values_where_dialect_3_shows_arrays(self):
+        self.fill("json", "SCHEMA $.g AS g TAG", [{"g": "a", "n": 100}, {"g": "b", "n": 9}])
+        for steps, wanted in (("LOAD 1 @g FILTER @g!='a'", ['["b"]']),
+                              ("LOAD 3 $.n AS n FILTER @n>50", ["[100]"]),
+                              ("LOAD 3 $.n AS n SORTBY 1 @n", ["[9]", "[100]"])):
+            self.assertEqual(self.column(steps + " DIALECT 3"), wanted, steps)
 
     def test_reducers_and_groups_take_all_numbers_of_an_array(self):
         self.fill("json", "SCHEMA $.lines[*].n AS each NUMERIC $.all AS all NUMERIC", [
