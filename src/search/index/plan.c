@@ -110,6 +110,7 @@ static void score_term(struct search_plan *plan, struct word_score *word,
     term->pours_exactly = false;
     term->word = word;
     term->term.idf = NAN;
+    if (is_text && word->has_stem) word->whole_word = postings;
     term->term.is_own = !word->has_stem || is_text || bytes_equal(text, term->node->stem);
     term->term.is_in_stem = !term->term.is_own || (is_text && word->is_in_own_stem);
     if (!term->term.is_in_stem) return;
@@ -471,7 +472,7 @@ static struct word_score *create_word_score(struct search_plan *plan, const stru
     struct word_score *word = context_alloc(&plan->context, sizeof(*word));
     *word = (struct word_score){
         .whole_word = plan_find_whole_word(plan, node),
-        .whole_word_idf = NAN,
+        .whole_word_count = NAN,
         .stem_idf = NAN,
         .stem = { .fields = are_all_stemmed ? NULL : &index->stemmed_fields, .node = node },
         .has_stem = node->match == MATCH_EXACT && node->stem.size > 0,

@@ -110,38 +110,46 @@ enum term_role scoring_role(const struct search_iterator *term)
     return bytes_equal(text, term->node->text) ? TERM_TEXT : TERM_STEM;
 }
 
+/* Counts the documents of all shards that have the node's own text, once. */
+static bool count_whole_word(struct iterator_context *context, const struct query_node *node,
+                             struct word_score *word)
+{
+    struct scoring *scoring = context->scoring;
+    const struct search_statistics *statistics = scoring->request->statistics;
+    if (!isnan(word->whole_word_count)) return true;
+    struct term_group whole = { &word->whole_word, 1, NULL, node };
+    if (statistics != NULL)
+        word->whole_word_count = (double)statistics->doc_counts[node->term_number][TERM_TEXT];
+    else if (word->whole_word == NULL)
+        word->whole_word_count = 0;
+    else if (doc_frequency_step(&scoring->frequency, context, whole))
+        word->whole_word_count = scoring->frequency.result;
+    return !isnan(word->whole_word_count);
+}
+
 /* Most words of an affix are in no match, and never need their own. Such a word is taken to be as
  * common on the other shards as it is here. */
-static bool find_idf(struct iterator_context *context, struct term_group group, enum term_role role,
-                     double *idf)
+static bool find_idf(struct iterator_context *context, struct word_score *word,
+                     struct term_group group, enum term_role role, double *idf)
 {
     struct scoring *scoring = context->scoring;
     const struct search_statistics *statistics = scoring->request->statistics;
     const struct score_formula *formula = &scoring->formula;
-    if (statistics != NULL && group.node->match == MATCH_EXACT) {
-        *idf = score_idf(formula, (double)statistics->doc_counts[group.node->term_number][role]);
-        return true;
+    double count_min = 0;
+    /* A rare form such as "gaming" must not outrank the "game" that was sought. */
+    if (word->has_stem && role != TERM_TEXT && formula->scorer == SCORER_BM25STD &&
+        !formula->is_of_0_6) {
+        if (!count_whole_word(context, group.node, word)) return false;
+        count_min = word->whole_word_count + 1;
     }
-    if (!doc_frequency_step(&scoring->frequency, context, group)) return false;
-    double scale = formula->doc_count / MAX(formula->own_doc_count, 1);
-    *idf = score_idf(formula, scoring->frequency.result * scale);
-    return true;
-}
-
-static bool find_whole_word_idf(struct iterator_context *context, const struct query_node *node,
-                                struct word_score *word)
-{
-    struct scoring *scoring = context->scoring;
-    const struct search_statistics *statistics = scoring->request->statistics;
-    double count = 0;
-    if (statistics != NULL) {
-        count = (double)statistics->doc_counts[node->term_number][TERM_TEXT];
-    } else if (word->whole_word != NULL) {
-        struct term_group whole = { &word->whole_word, 1, NULL, node };
-        if (!doc_frequency_step(&scoring->frequency, context, whole)) return false;
-        count = scoring->frequency.result;
-    }
-    word->whole_word_idf = count > 0 ? score_idf(&scoring->formula, count) : 0;
+    double count;
+    if (statistics != NULL && group.node->match == MATCH_EXACT)
+        count = (double)statistics->doc_counts[group.node->term_number][role];
+    else if (doc_frequency_step(&scoring->frequency, context, group))
+        count = scoring->frequency.result * (formula->doc_count / MAX(formula->own_doc_count, 1));
+    else
+        return false;
+    *idf = score_idf(formula, MAX(count, count_min));
     return true;
 }
 
@@ -149,15 +157,14 @@ static bool find_term_idf(struct iterator_context *context, struct search_iterat
 {
     struct word_score *word = term->word;
     if (score_prefers_whole_word(&context->scoring->formula, term->node)) {
-        if (isnan(word->whole_word_idf) && !find_whole_word_idf(context, term->node, word))
-            return false;
-        if (word->whole_word_idf > 0) {
-            term->term.idf = word->whole_word_idf;
+        if (!count_whole_word(context, term->node, word)) return false;
+        if (word->whole_word_count > 0) {
+            term->term.idf = score_idf(&context->scoring->formula, word->whole_word_count);
             return true;
         }
     }
     struct term_group own = { &term->term.cursor.postings, 1, NULL, term->node };
-    return find_idf(context, own, scoring_role(term), &term->term.idf);
+    return find_idf(context, word, own, scoring_role(term), &term->term.idf);
 }
 
 static bool note_positions(struct iterator_context *context, struct search_iterator *term,
@@ -199,7 +206,7 @@ bool scoring_share_term(struct iterator_context *context, struct search_iterator
 
     const struct word_score *word = term->word;
     struct share_rule rule = score_rule(&scoring->formula, term->term.idf);
-    if (word->whole_word_idf > 0)
+    if (!word->has_stem && word->whole_word_count > 0)
         score_prefer_whole_word(&rule, term->term.idf,
                                 term->term.cursor.postings == word->whole_word);
     /* As in RediSearch, the weight of a word does not apply to what only its stem finds. */
@@ -245,7 +252,7 @@ bool scoring_add_stem(struct iterator_context *context, const struct search_iter
     }
     if (count == 0) return true;
     if (isnan(score->stem_idf) &&
-        !find_idf(context, score->stem, TERM_STEM_GROUP, &score->stem_idf))
+        !find_idf(context, score, score->stem, TERM_STEM_GROUP, &score->stem_idf))
         return false;
     struct share_rule rule = score_rule(&context->scoring->formula, score->stem_idf);
     apply_rule(context, &rule, question->batch, places, count, values);

@@ -11,10 +11,10 @@
 
 /* A word or tag of the query, for all terms that it stands for. It lies in the plan's arena. */
 struct word_score {
-    /* Of an affix or fuzzy term: those of its own text, or NULL. */
+    /* Of an affix, a fuzzy term or a word with a stem: those of its own text, or NULL. */
     const struct postings *whole_word;
-    /* Of those, and then 0 if no shard has them; and of the stem. NaN until they are needed. */
-    double whole_word_idf, stem_idf;
+    /* The documents with that text on all shards, and the stem's idf. NaN until they are needed. */
+    double whole_word_count, stem_idf;
     struct term_group stem; /* the words that its stem stands for; it may have none */
     bool has_stem;
     bool is_in_own_stem; /* its own text is one of those words */

@@ -32,7 +32,8 @@ struct query_parameter {
 /* The TEXT fields in which a word is sought. */
 struct text_scope {
     struct text_fields fields;
-    bool is_named; /* by `@field:` */
+    bool is_named;             /* by `@field:` */
+    size_t earlier_term_count; /* of the query, before that name */
 };
 
 enum term_form { TERM_BARE, TERM_QUOTED, TERM_PARAMETER };
@@ -74,6 +75,7 @@ struct query_parser {
     bool takes_any_word;    /* the latest attributes have `$operator: or` */
     size_t negation_count;  /* around the parser's place */
     size_t text_term_count; /* so far */
+    size_t bare_words_at;   /* where a field has last taken several words without brackets */
     struct built_term last_term;
     struct buffer levels;               /* owned; what has been read outside each open bracket */
     struct search_language *stemmer;    /* NULL with VERBATIM */

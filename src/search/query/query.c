@@ -168,14 +168,16 @@ static struct query_node *parse_reach(struct query_parser *parser, const char *e
 static struct query_node *parse_in_scope(struct query_parser *parser)
 {
     struct lexer *lexer = &parser->lexer;
+    bool is_quoted = lexer_peek(lexer, 0) == '\'';
     if (parser->rules == RULES_UNCHOSEN && parser->binding == BINDING_DIALECT_2 &&
         text_follows(parser)) {
-        size_t term_count = parser->text_term_count;
+        size_t term_count = parser->text_term_count, start = lexer->at;
         parser->binding = BINDING_WORDS;
         struct query_node *words = parse_expression(parser, ENDS_FIELD);
         parser->binding = BINDING_DIALECT_2;
-        if (parser->text_term_count > term_count + 1)
-            parser->request->new_in_0_7 = "a field for several words without DIALECT";
+        if (parser->text_term_count <= term_count + 1) return words;
+        parser->request->new_in_0_7 = "a field for several words without DIALECT";
+        if (!is_quoted) parser->bare_words_at = start;
         return words;
     }
     struct bytes content, whole = lexer->text;
@@ -200,6 +202,7 @@ static struct query_node *parse_text_clause(struct query_parser *parser, struct 
     struct text_scope outer = parser->scope;
     parser->scope.fields = text_fields_select(outer.fields, fields, true);
     parser->scope.is_named = true;
+    parser->scope.earlier_term_count = term_count;
     bool has_single_quotes = parser->lexer.has_single_quotes;
     parser->lexer.has_single_quotes = parser->rules == RULES_DIALECT_2;
     struct query_node *node = parse_in_scope(parser);
@@ -329,11 +332,24 @@ static struct query_node *parse_star(struct query_parser *parser)
     return query_term_follows(parser) ? parser_fail_syntax(parser) : parser_node(parser, QUERY_ALL);
 }
 
+/* Without a dialect, `-@f:a b` would negate both words, and so keep all that the client has not
+ * sought. Redis OM means just that when it puts the words in single quotes. */
+static struct query_node *parse_behind_sign(struct query_parser *parser, const char *ends,
+                                            bool takes_one)
+{
+    bool names_field = lexer_skip(&parser->lexer) == '@';
+    size_t start = parser->lexer.at;
+    struct query_node *node = takes_one ? parse_operand(parser, ends) : parse_reach(parser, ends);
+    if (!names_field || parser->bare_words_at <= start) return node;
+    return parser_fail(parser, start,
+                       "Ambiguous query: the sign may apply to all words behind the field, or to "
+                       "the first. Add brackets or DIALECT,");
+}
+
 static struct query_node *parse_negation(struct query_parser *parser, const char *ends)
 {
     parser->negation_count++;
-    struct query_node *node =
-        parser->negates_one_operand ? parse_operand(parser, ends) : parse_reach(parser, ends);
+    struct query_node *node = parse_behind_sign(parser, ends, parser->negates_one_operand);
     parser->negation_count--;
     return parser_wrap(parser, QUERY_NOT, node);
 }
@@ -352,7 +368,7 @@ static struct query_node *parse_clause(struct query_parser *parser, const char *
     if (ends[0] == 0) ends = ENDS_SIGN;
     if (lexer_accept(lexer, "-")) return parse_negation(parser, ends);
     if (lexer_accept(lexer, "~"))
-        return parser_wrap(parser, QUERY_OPTIONAL, parse_reach(parser, ends));
+        return parser_wrap(parser, QUERY_OPTIONAL, parse_behind_sign(parser, ends, false));
     if (!lexer_accept(lexer, "(")) return parser_fail_syntax(parser);
     struct query_node *node = parse_expression(parser, "");
     return parser_expect(parser, ")") ? node : NULL;

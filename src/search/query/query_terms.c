@@ -296,20 +296,43 @@ static struct query_node *build(struct query_parser *parser, struct text_term te
     return last->node;
 }
 
+static bool is_bare_word(const struct text_term *term, struct bytes word)
+{
+    return term->form == TERM_BARE && term->match == MATCH_EXACT && bytes_equal(term->text, word);
+}
+
+/* Such a word is no operator, as in `@state:OR @zip:[1 9]`. */
+static bool is_first_of_field(const struct query_parser *parser, const struct text_term *term)
+{
+    return term->scope.is_named && parser->text_term_count == term->scope.earlier_term_count;
+}
+
+/* Whether a clause that names a field stands next, perhaps behind brackets and signs. */
+static bool field_follows(const struct query_parser *parser)
+{
+    struct lexer ahead = parser->lexer;
+    while (lexer_skip(&ahead) == '(' || lexer_peek(&ahead, 0) == '-') ahead.at++;
+    return lexer_peek(&ahead, 0) == '@';
+}
+
 /* RedisVL writes AND between its clauses, and counts on that being a stop word. */
 static bool is_conjunction(const struct query_parser *parser, const struct text_term *term)
 {
     struct lexer ahead = parser->lexer;
-    return term->form == TERM_BARE && term->match == MATCH_EXACT && !term->scope.is_named &&
-           bytes_equal(term->text, BYTES("AND")) && term->offset > 0 &&
+    return is_bare_word(term, BYTES("AND")) && term->offset > 0 &&
            ahead.text.data[term->offset - 1] == ' ' && lexer_skip(&ahead) != LEXER_END &&
-           lexer_peek(&ahead, 0) != ')';
+           lexer_peek(&ahead, 0) != ')' &&
+           (!term->scope.is_named || (!is_first_of_field(parser, term) && field_follows(parser)));
 }
 
 struct query_node *query_parse_term(struct query_parser *parser)
 {
     struct text_term term;
     if (!read_term(parser, &term)) return NULL;
+    /* As stop words these would vanish, and the query would ask the opposite. */
+    if ((is_bare_word(&term, BYTES("OR")) || is_bare_word(&term, BYTES("NOT"))) &&
+        !is_first_of_field(parser, &term) && field_follows(parser))
+        return parser_fail(parser, term.offset, "Syntax error: write | for OR, and - for NOT,");
     if (!is_conjunction(parser, &term)) return build(parser, term);
     if (!words_is_stop_word(parser->definition->language, BYTES("and")))
         parser->request->new_in_0_7 = "AND between clauses";

@@ -70,6 +70,10 @@ FILTERS = {
     "@t:Wi-Fi": "1",
     "-(@t:Wi-Fi)": "234",
     '"rings will"': "",
+    "@t:fast AND @meta.n:[2 2]": "2",
+    "@t:(fast) AND @meta.n:[2 2] DIALECT 1": "2",
+    "-@t:'lord rings'": "124",
+    "@dept:OR @meta.n:[1 2]": "",
 }
 
 
@@ -102,6 +106,19 @@ class Meaning(eirtest.TestCase):
             query, _, dialect = line.partition(" DIALECT ")
             options = ("DIALECT", dialect) if dialect else ()
             self.assertEqual(self.found(query, *options), keys, line)
+
+    def test_what_would_ask_another_question_is_refused(self):
+        for query, why in (("-@dept:hr fast", "Ambiguous"), ("~@dept:hr fast", "Ambiguous"),
+                           ("@g:{x} OR @g:{y}", "for OR"), ("@t:fast OR (@g:{y})", "for OR"),
+                           ("@g:{x} AND NOT @dept:hr", "for NOT")):
+            self.assertIn(why, str(self.found(query)), query)
+
+    def test_a_word_ranks_above_its_rarer_forms(self):
+        words = ["gaming", "games"] + ["game"] * 5 + ["book", "other"] + ["books"] * 5
+        self.fill({"%02d" % n: ("t", word) for n, word in enumerate(words)})
+        for word, count in ("game", 7), ("books", 6):
+            reply = self.client.call("FT.SEARCH", "i", word, "RETURN", 1, "t", "LIMIT", 0, 5)
+            self.assertEqual((reply[0], reply[2::2]), (count, [[b"t", word.encode()]] * 5))
 
     def test_and_between_clauses_is_no_word_although_it_is_no_stop_word(self):
         self.client.call("FT.DROPINDEX", "i")

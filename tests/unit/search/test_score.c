@@ -233,19 +233,29 @@ static int count_docs(int word, struct bytes stem)
     return n;
 }
 
-static double word_share(const struct model_doc *doc, int word, struct bytes stem)
+static int find_whole_word(const struct query_node *node)
 {
-    return term_share(doc, frequency_of(doc, word, stem, 7), count_docs(word, stem));
+    int whole = 0;
+    while (whole < VOCABULARY && !is_text(node->text, words[whole].text)) whole++;
+    return whole;
+}
+
+/* Another form never counts as rarer than the word that is sought. */
+static double word_share(const struct query_node *node, const struct model_doc *doc, int word,
+                         struct bytes stem)
+{
+    int n = count_docs(word, stem), whole = find_whole_word(node);
+    if (request->scorer == SCORER_BM25STD && node->match == MATCH_EXACT && word != whole)
+        n = MIN(MAX(n, count_docs(whole, BYTES_EMPTY) + 1), (int)statistics.doc_count);
+    return term_share(doc, frequency_of(doc, word, stem, 7), n);
 }
 
 /* A prefix that is a word itself gives its idf to all its words, and ranks that one first. */
 static double own_share(const struct query_node *node, const struct model_doc *doc, int word)
 {
-    int whole = 0;
-    while (whole < VOCABULARY && !is_text(node->text, words[whole].text)) whole++;
-    int n = count_docs(whole, BYTES_EMPTY);
+    int whole = find_whole_word(node), n = count_docs(whole, BYTES_EMPTY);
     if (node->match == MATCH_EXACT || request->scorer != SCORER_BM25STD || n == 0)
-        return word_share(doc, word, BYTES_EMPTY);
+        return word_share(node, doc, word, BYTES_EMPTY);
     double share = term_share(doc, frequency_of(doc, word, BYTES_EMPTY, 7), n);
     return word == whole ? share + log((statistics.doc_count + 1) / (n + 0.5)) / 2 : share / 4.4;
 }
@@ -272,7 +282,7 @@ static struct model_share share_of_word(const struct query_node *node, const str
         for (int i = 0; i < doc->word_count; i++) share.positions[i] |= doc->words[i] == word;
     }
     if (node->stem.size > 0 && frequency_of(doc, -1, node->stem, fields) > 0)
-        add_value(&share, word_share(doc, -1, node->stem), takes_best);
+        add_value(&share, word_share(node, doc, -1, node->stem), takes_best);
     return share;
 }
 
