@@ -303,7 +303,7 @@ static void judge(struct cluster *cluster, struct peer *peer)
 static bool is_overdue(const struct cluster *cluster, const struct peer *voter, time_ms now_ms)
 {
     const struct heartbeat_peer *heartbeat = &voter->heartbeat;
-    if (heartbeat->link == NULL || heartbeat->waiting_ms == 0) return false;
+    if (heartbeat->waiting_ms == 0) return false;
     if (cluster_lacks_successor(cluster) && cluster->successor.named_ms < heartbeat->waiting_ms)
         return false;
     /* While only the heartbeat link hangs, each round asks on another link too (lease_ask). */
@@ -313,13 +313,21 @@ static bool is_overdue(const struct cluster *cluster, const struct peer *voter, 
     return now_ms - asked_ms > heartbeat->usual_ms + OVERDUE_MS;
 }
 
+/* A voter that is down counts too, since it may return and elect. But a primary that has no link
+ * left to wait on is not cut off: its voters have ended. */
 bool cluster_awaits_voters(const struct cluster *cluster, time_ms now_ms)
 {
     if (cluster->heartbeats.awaited_voters == 0 || !peer_is_owner(cluster->me)) return false;
     unsigned quorum = cluster_quorum(cluster), overdue = 0;
     if (cluster->heartbeats.awaited_voters < quorum) return false;
-    VOTERS_EACH(cluster, peer) overdue += is_overdue(cluster, peer, now_ms);
-    return overdue >= quorum && !IS_PLANTED(cluster, PLANT_WRITES_UNANSWERED);
+    bool has_silent_link = false;
+    VOTERS_EACH(cluster, peer)
+    {
+        if (!is_overdue(cluster, peer, now_ms)) continue;
+        overdue++;
+        has_silent_link |= peer->heartbeat.link != NULL;
+    }
+    return overdue >= quorum && has_silent_link && !IS_PLANTED(cluster, PLANT_WRITES_UNANSWERED);
 }
 
 /* --- the clock --- */

@@ -81,6 +81,16 @@ class LossBound(voters.VotersCase):
                              changes)
             voters.wait_writer(replicas)
 
+    def test_writes_wait_in_a_cut_also_while_one_voter_is_down(self):
+        cluster, primary = self.form_wired(cluster_silence_timeout=LONG_SILENCE_MS)
+        cluster.replicas_of(primary)[0].vanish()
+        wait_renewal(primary)
+        wait_renewal(primary)
+        with primary.client() as writer:
+            with outages.cut(primary):
+                count = self.count_until_held(primary, writer)
+            self.assertEqual(writer.read(), count + 1)
+
     def test_writes_go_on_while_the_voters_answer_only_on_their_own_links(self):
         cluster, primary = self.form_wired()
         ports = [node.port + eirtest.BUS_OFFSET for node in cluster.replicas_of(primary)]
