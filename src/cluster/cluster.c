@@ -352,7 +352,7 @@ void cluster_order(struct cluster *cluster, const struct cluster_order *order,
 
 bool cluster_note_exit(struct cluster *cluster, bool are_files_synced)
 {
-    bool has_changed = group_note_exit(cluster);
+    bool has_changed = group_note_exit(cluster) || cluster->save_is_wanted;
     if (!are_files_synced) return has_changed;
     has_changed |= lineage_note_clean_stop(cluster);
     return group_note_clean_stop(cluster) || has_changed;

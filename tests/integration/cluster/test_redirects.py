@@ -1,4 +1,6 @@
 """What a node answers for slots that are not its own, half its own, or nobody's."""
+import pathlib
+
 import eirtest
 from eirtest import wait_until
 
@@ -29,6 +31,14 @@ class Redirects(eirtest.TestCase):
             self.assertEqual(code(client.ask("EXISTS", "{%s}a" % key, "{%s}b" % key)), "MOVED")
             self.assertEqual(client.ask("PING"), "PONG")
             self.assertEqual(code(client.ask("RENAME", far, key)), "CROSSSLOT")
+
+    def test_a_replica_that_stops_keeps_the_last_marks_of_migrations(self):
+        """It saves the second mark only after a pause, and a partial sync would not bring it again."""
+        for slot in 0, 1:
+            self.first.call("CLUSTER", "SETSLOT", slot, "MIGRATING", self.second.id)
+        self.replica.stop()
+        self.assertIn("[1->-%s]" % self.second.id,
+                      pathlib.Path(self.replica.folder, "nodes.conf").read_text())
 
     def test_a_transaction_with_a_foreign_key_is_discarded(self):
         with self.first.client() as client:
