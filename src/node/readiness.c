@@ -133,7 +133,9 @@ static const char *why_not_synced(struct node *node, const struct replica_view *
  * anyway. */
 static const char *why_not_standalone(struct node *node, const struct replica_view *replica)
 {
-    if (replica->state == REPLICA_IDLE || replica->has_synced) return NULL;
+    /* Until its start has ended, a replica is idle like a primary. */
+    bool is_primary = replica->state == REPLICA_IDLE && !follow_starts_as_replica(node);
+    if (is_primary || replica->has_synced) return NULL;
     return replica->last_io_ms != 0 || !is_discovery_over(node) ? why_not_synced(node, replica)
                                                                 : NULL;
 }
