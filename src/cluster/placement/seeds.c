@@ -365,6 +365,14 @@ static bool is_set_locked(const struct formation *formation)
     return agreement->phase >= FORMATION_LOCKED;
 }
 
+static bool has_joined_others(const struct cluster *cluster)
+{
+    if (cluster->formation.membership != MEMBERSHIP_JOINED) return false;
+    PEERS_EACH(cluster, peer)
+    if (peer != cluster->me && peer_is_placed(peer)) return true;
+    return false;
+}
+
 static bool tells_of_known_node(const struct cluster *cluster,
                                 const struct cluster_message *message)
 {
@@ -395,7 +403,7 @@ static enum seed_state judge_stranger(const struct cluster *cluster, const struc
         return SEED_OTHER_NAME;
     /* Two clusters that were built by hand have no ids to tell them apart. So a node that is in one
      * meets only a seed that has a member in common with it. The next probe gets other gossip. */
-    if ((is_member || formation->membership == MEMBERSHIP_JOINED) && cluster->cluster_id == 0 &&
+    if (cluster->cluster_id == 0 && (is_member || has_joined_others(cluster)) &&
         introduction_shows_past(message) && !tells_of_known_node(cluster, message))
         return SEED_OTHER_NAME;
     /* A seed that runs Eir needs no further check here, because identity_is_foreign keeps two Eir
