@@ -509,7 +509,7 @@ static bool password_take(struct parser *parser, struct bytes password)
         if (secret->size > 0 || (password.size == 0 && !parser->has_had_password)) return true;
         parser->error->kind = CONFIG_ERROR_WHOLE;
         return config_refuse(&parser->error->reason,
-                             "A file, an option, EIR_PASSWORD or EIR_PASSWORD_FILE gives a password, "
+                             "A file, an option or the environment gives a password, "
                              "and an empty requirepass lets everybody in: remove one of them");
     }
     bool is_read = option_read(parser, config_row_find(BYTES("requirepass")), &password, 1);

@@ -469,7 +469,8 @@ void os_disk_destroy(struct disk *disk)
 bool os_disk_is_same_file(const char *first, const char *second)
 {
     struct stat a, b;
-    return stat(first, &a) == 0 && stat(second, &b) == 0 && a.st_dev == b.st_dev && a.st_ino == b.st_ino;
+    return stat(first, &a) == 0 && stat(second, &b) == 0 && a.st_dev == b.st_dev &&
+           a.st_ino == b.st_ino;
 }
 
 char *os_disk_name_to_replace(const char *name)

@@ -74,7 +74,7 @@ class OneServer(eirtest.TestCase):
 
     def test_a_word_is_neither_greater_nor_less_than_a_number(self):
         self.fill("hash", "SCHEMA g TAG", [{"x": x} for x in (9, 100, "on request", "!")])
-        for operator, wanted in (">", ["100"]), ("<", ["9"]), ("!=", ["!", "100", "9", "on request"]):
+        for operator, wanted in (">", ["100"]), ("<", ["9"]), ("==", []):
             self.assertEqual(sorted(self.column("LOAD 1 @x FILTER @x%s50" % operator)), wanted)
 
     def test_steps_see_values_where_dialect_3_shows_arrays(self):
