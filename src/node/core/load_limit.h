@@ -11,8 +11,7 @@ uint64_t load_used_bytes(const struct node *node);
 uint64_t load_limit_bytes(const struct node *node);
 /* The memory in use once the backlog is full, as it will be after slots have arrived. */
 uint64_t load_planned_bytes(const struct node *node);
-/* The planner's limit for a node without maxmemory. There is none if the machine's size is unknown.
- */
+/* The limit of a node without maxmemory. There is none if the machine's size is unknown. */
 uint64_t load_machine_limit_bytes(const struct node *node);
 
 #endif

@@ -40,7 +40,7 @@ class Identity(eirtest.TestCase):
         self.assertEqual(moves, [])
 
     def test_seeds_in_two_clusters_that_were_built_by_hand_do_not_merge_them(self):
-        clusters = [self.start_cluster(shards=2, replicas=0) for _ in range(2)]
+        clusters = [self.start_cluster(shards=2, replicas=0, form="commands") for _ in range(2)]
         seeds = tuple("127.0.0.1:%d" % cluster.nodes[0].port for cluster in clusters)
         node = self.start_server(cluster_enabled="yes", cluster_seeds=seeds)
 
@@ -51,7 +51,7 @@ class Identity(eirtest.TestCase):
             pongs = int(node.client().cluster_info().get("cluster_stats_messages_pong_received", 0))
             wait_until(lambda: int(node.client().cluster_info().get(
                 "cluster_stats_messages_pong_received", 0)) > pongs + 6)
-            wait_until(lambda: sizes() == [2, 2, 3, 3], what=sizes)
+            wait_until(lambda: sizes() == [2, 2, 3, 3], what=lambda: str(sizes()))
             node.restart()
 
     def test_of_a_node_and_a_copy_of_its_directory_the_first_serves(self):

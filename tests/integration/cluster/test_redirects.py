@@ -32,14 +32,6 @@ class Redirects(eirtest.TestCase):
             self.assertEqual(client.ask("PING"), "PONG")
             self.assertEqual(code(client.ask("RENAME", far, key)), "CROSSSLOT")
 
-    def test_a_replica_that_stops_keeps_the_last_marks_of_migrations(self):
-        """It saves the second mark only after a pause, and a partial sync would not bring it again."""
-        for slot in 0, 1:
-            self.first.call("CLUSTER", "SETSLOT", slot, "MIGRATING", self.second.id)
-        self.replica.stop()
-        self.assertIn("[1->-%s]" % self.second.id,
-                      pathlib.Path(self.replica.folder, "nodes.conf").read_text())
-
     def test_a_transaction_with_a_foreign_key_is_discarded(self):
         with self.first.client() as client:
             client.call("MULTI")
@@ -199,6 +191,19 @@ class Down(eirtest.TestCase):
             self.assertEqual(client.ask("SPUBLISH", channel, "m"), 0)
             client.call("CONFIG", "SET", "cluster-allow-pubsubshard-when-down", "no")
             wait_until(lambda: code(client.ask("SPUBLISH", channel, "m")) == "CLUSTERDOWN")
+
+
+class Marks(eirtest.TestCase):
+    def test_a_replica_that_stops_keeps_the_last_marks_of_migrations(self):
+        """It saves the second mark after a pause, and a partial sync would not bring it again."""
+        cluster = self.start_cluster(shards=2, form="commands")
+        source, target = cluster.primary_of(0), cluster.primary_of(16000)
+        replica, = cluster.replicas_of(source)
+        eirtest.wait_replicated(source)
+        source.client().pipeline([("CLUSTER", "SETSLOT", slot, "MIGRATING", target.id)
+                                  for slot in range(3)])
+        replica.stop()
+        self.assertEqual(pathlib.Path(replica.folder, "nodes.conf").read_text().count("->-"), 3)
 
 
 if __name__ == "__main__":
