@@ -640,7 +640,7 @@ void backlog_set_idle(struct backlog *backlog, bool is_idle)
 
 size_t backlog_growth_left(const struct backlog *backlog)
 {
-    if (!backlog_is_started(backlog) || backlog->is_idle) return 0;
+    if (!backlog_is_started(backlog) || backlog->is_idle) return backlog->size_max;
     return backlog->size_max - MIN(backlog->size_max, backlog_held(backlog));
 }
 

@@ -2,6 +2,7 @@
 #include "node/core/load_limit.h"
 
 #include "base/memory.h"
+#include "cluster/view.h"
 #include "node/core/state.h"
 #include "repl/backlog.h"
 
@@ -15,10 +16,19 @@ uint64_t load_used_bytes(const struct node *node)
     return simulated != NULL ? simulated() : memory_lasting();
 }
 
+static bool has_any_replica(const struct cluster *cluster)
+{
+    for (size_t i = 0; i < cluster_peer_count(cluster); i++)
+        if (cluster_peer_primary(cluster, i) >= 0) return true;
+    return false;
+}
+
+/* A spare counts a backlog too. It gets its replica only after this report. */
 uint64_t load_planned_bytes(const struct node *node)
 {
     bool is_simulated = node->options.snapshot_memory != NULL; /* and has no backlog in it */
-    return load_used_bytes(node) + (is_simulated ? 0 : backlog_growth_left(node->backlog));
+    bool has_backlog = !is_simulated && has_any_replica(node->cluster);
+    return load_used_bytes(node) + (has_backlog ? backlog_growth_left(node->backlog) : 0);
 }
 
 uint64_t load_machine_limit_bytes(const struct node *node)

@@ -264,8 +264,10 @@ static struct query_node *parse_field_clause(struct query_parser *parser)
         return parser_fail_syntax(parser);
     size_t offset = lexer->at++;
     /* Punctuation without a meaning is skipped, which would turn such a filter round. */
-    if (offset > 0 && lexer->text.data[offset - 1] == '!')
-        return parser_fail(parser, offset - 1, "Syntax error: write - for NOT,");
+    size_t start = offset;
+    while (start > 0 && lexer->text.data[start - 1] == '(') start--;
+    if (start > 0 && lexer->text.data[start - 1] == '!')
+        return parser_fail(parser, start - 1, "Syntax error: write - for NOT,");
     struct bytes name = parser_name(parser);
     int next = lexer_skip_space(lexer);
     if (parser->has_failed) return NULL;

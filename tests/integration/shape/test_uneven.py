@@ -60,6 +60,20 @@ class Memory(PlannerCase):
         self.expect_shape(cluster, 1, 1)
         data.check()
 
+    def test_a_new_shard_is_not_taken_for_larger_because_it_has_no_backlog_yet(self):
+        cluster = self.form(2, 2, maxmemory=24 * MIB)
+        asked = cluster.nodes[0]
+        order(asked, "SCALE", "SHARDS", 1)
+        self.expect_shape(cluster, 1, 1)
+        for node in cluster.nodes:
+            if not node.call("ROLE")[0] == b"slave" and node not in cluster.primaries():
+                node.restart()  # a spare forgets its backlog
+        data = Data(cluster).write(1000)
+        order(cluster.primary_of(0), "SCALE", "SHARDS", 2)
+        self.expect_shape(cluster, 2, 1)
+        self.assertGreater(min(map(len, slots_by_node(cluster).values())), 6000)
+        data.check()
+
     def test_the_slot_of_a_large_tenant_gets_room_and_is_named(self):
         cluster = self.form(3, 1, maxmemory=40 * MIB)
         data, asked = Data(cluster).write(3000), cluster.nodes[0]
