@@ -81,10 +81,14 @@ struct proxy_peer *copies_choose(const struct node *node, struct proxy_peer *pri
     return best;
 }
 
+void copies_skip(const struct node *node, struct proxy_peer *replica)
+{
+    replica->skipped_until_ms = node->clock.now_ms + SKIPPED_MS;
+}
+
 void copies_note_return(struct node *node, struct proxy_peer *replica, struct bytes why)
 {
     node->traffic.replica_reads.repeated++;
     /* One index must not keep the replica from the queries of others. */
-    if (why.size > 0 && !bytes_equal(why, FRAME_WHY_INDEX))
-        replica->skipped_until_ms = node->clock.now_ms + SKIPPED_MS;
+    if (why.size > 0 && !bytes_equal(why, FRAME_WHY_INDEX)) copies_skip(node, replica);
 }

@@ -130,6 +130,7 @@ static void finish(struct node *node, struct gather *gather)
     size_t count = 0;
     for (size_t i = 0; i < gather->part_count; i++) {
         struct pool_part *part = gather->parts[i];
+        ensure(part->state != POOL_ANSWERED || part->at_replica == NULL);
         if (part->state == POOL_ANSWERED)
             gather->parts[count++] = part;
         else
@@ -188,14 +189,13 @@ struct chosen_copy {
 };
 
 /* Returns the shard's element, which is new if its `copy` is 0. */
-static struct chosen_copy *find_chosen(struct buffer *copies, const struct proxy_peer *primary)
+static struct chosen_copy *find_chosen(struct buffer *copies, uint64_t primary)
 {
     size_t count = copies->size / sizeof(struct chosen_copy), index = 0;
-    while (index < count && ((struct chosen_copy *)copies->data)[index].primary != primary->number)
-        index++;
+    while (index < count && ((struct chosen_copy *)copies->data)[index].primary != primary) index++;
     if (index == count)
-        buffer_append(
-            copies, bytes_of(&(struct chosen_copy){ primary->number }, sizeof(struct chosen_copy)));
+        buffer_append(copies,
+                      bytes_of(&(struct chosen_copy){ primary }, sizeof(struct chosen_copy)));
     return (struct chosen_copy *)copies->data + index;
 }
 
@@ -211,8 +211,8 @@ static bool send_to_replica(struct node *node, struct pool_part *part, struct pr
     struct buffer *copies = part->gather->request.copies;
     bool is_repeated = part->stands_for != 0; /* for a hop of its own */
     part->stands_for = 0;
-    if (copies == NULL || primary->first_replica == NULL) return false;
-    struct chosen_copy *chosen = find_chosen(copies, primary);
+    if (copies == NULL || primary->first_replica == NULL || part->at_replica != NULL) return false;
+    struct chosen_copy *chosen = find_chosen(copies, primary->number);
     if (chosen->copy == 0) chosen->copy = copies_choose(node, primary)->number;
     struct proxy_peer *replica = primary->first_replica;
     while (replica != NULL && replica->number != chosen->copy) replica = replica->next_replica;
@@ -231,15 +231,34 @@ static bool send_to_replica(struct node *node, struct pool_part *part, struct pr
     return false;
 }
 
-/* An abandoned part may live on in its hop, so a new one takes its place. */
-static void take_from_replicas(struct node *node, struct gather *gather)
+/* A late replica may be slow, or the query may be long. So its primary is asked too, as in a hedged
+ * request, and the replica goes on. */
+static void hedge_late_parts(struct node *node, struct gather *gather)
 {
     for (size_t i = 0; i < gather->part_count; i++) {
         struct pool_part *late = gather->parts[i];
         if (late->peer == NULL || late->stands_for == 0) continue;
-        copies_note_return(node, late->peer, BYTES("the replica is late"));
+        copies_note_return(node, late->peer, BYTES_EMPTY);
         gather->parts[i] = create_part(gather, late->slot, late->digest);
         gather->parts[i]->needs_primary = true;
+        gather->parts[i]->at_replica = late;
+    }
+}
+
+/* Keeps one part of each such pair, once either is answered or the replica's does not run. */
+static void settle_hedges(struct node *node, struct gather *gather)
+{
+    for (size_t i = 0; i < gather->part_count; i++) {
+        struct pool_part *part = gather->parts[i], *late = part->at_replica;
+        if (late == NULL || (late->state == POOL_SENT && part->state != POOL_ANSWERED)) continue;
+        part->at_replica = NULL;
+        if (late->state == POOL_ANSWERED) {
+            gather->parts[i] = late;
+            pool_abandon(node, part);
+            continue;
+        }
+        if (late->peer != NULL) copies_skip(node, late->peer);
+        find_chosen(gather->request.copies, late->stands_for)->copy = late->stands_for;
         pool_abandon(node, late);
     }
 }
@@ -318,9 +337,10 @@ static void settle(struct node *node, struct gather *gather)
         fail(gather, error_gathered_too_much, "", "");
         return;
     }
-    if (gather->request.may_omit) omit_late(node, gather);
     bool is_patient = node->clock.now_ms < patience_end_ms(gather);
-    if (!is_patient) take_from_replicas(node, gather);
+    if (!is_patient) hedge_late_parts(node, gather);
+    settle_hedges(node, gather);
+    if (gather->request.may_omit) omit_late(node, gather);
     (void)review_queued(node, gather);
     bool has_unsent = gather->part_count == 0 || count_parts(gather, POOL_UNSENT) > 0;
     if (has_unsent && !send_parts(node, gather)) return;

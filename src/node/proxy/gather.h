@@ -43,8 +43,8 @@ struct gather_request {
      * the gather notes here which copy of each shard it has asked. A later gather with that buffer
      * asks the same ones while they are healthy. Borrowed until the gather is destroyed. */
     struct buffer *copies;
-    /* A part that a replica has not answered after so long goes to its primary. 0: only when the
-     * replica is found to hang. */
+    /* A part that a replica has not answered after so long goes to its primary too. 0: only when
+     * the replica is found to hang. */
     time_ms replica_patience_ms;
 };
 

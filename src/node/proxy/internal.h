@@ -128,6 +128,8 @@ struct proxy_peer *copies_choose(const struct node *node, struct proxy_peer *pri
 /* A read that was sent to the replica goes to its primary. `why` is the text of the replica's
  * frame; an empty one follows another frame, and says nothing. */
 void copies_note_return(struct node *node, struct proxy_peer *replica, struct bytes why);
+/* Leaves the replica alone for a second. */
+void copies_skip(const struct node *node, struct proxy_peer *replica);
 
 static inline void copies_note_sent(struct node *node, struct proxy_peer *peer)
 {

@@ -329,6 +329,8 @@ const char *pool_send(struct node *node, struct proxy_peer *peer, struct pool_pa
  * one slice. */
 void pool_abandon(struct node *node, struct pool_part *part)
 {
+    if (part->at_replica != NULL) pool_abandon(node, part->at_replica);
+    part->at_replica = NULL;
     struct proxy_hop *hop = part->hop;
     bool is_written = hop != NULL && hop->phase == HOP_OPEN;
     bool is_own = hop != NULL && hop != hop->peer->pool.shared;

@@ -29,6 +29,8 @@ struct pool_part {
     bool is_slow;        /* it needs a hop of its own */
     uint64_t stands_for; /* the number of the primary, while the part is for its replica; else 0 */
     bool needs_primary;  /* a replica has not answered it */
+    /* Owned, or NULL: the same request at a replica that is late. The first answer counts. */
+    struct pool_part *at_replica;
     bool is_myself;
     bool has_come_back;
     bool is_unreached; /* its last attempt has lost its hop, or has got none */

@@ -31,7 +31,7 @@
 #define MARGIN_FIRST  2
 #define MARGIN_FACTOR 8
 
-/* A replica gets this part of a query's time. If it is slow, the rest suffices for its primary. */
+/* A replica has this part of a query's time to itself. The rest must suffice for its primary. */
 #define REPLICA_TIME_PART 4
 
 struct coordination {

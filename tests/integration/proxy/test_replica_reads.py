@@ -154,17 +154,30 @@ class Shard(proxies.ProxyCase):
         replies = burst(self.clients, (*COUNT, "TIMEOUT", 340))
         self.assertEqual(replies, [[[self.written]]] * len(replies))
 
-    def test_a_query_leaves_a_slow_replica_while_it_still_has_time(self):
+    def test_a_late_query_goes_to_the_primary_too_while_it_still_has_time(self):
         self.start()
         self.writer.call("FT.CREATE", "t", "PREFIX", 1, "w:", "SCHEMA", "t", "TEXT")
-        self.writer.pipeline([("HSET", "w:%d" % i, "t", "word%d" % i) for i in range(1500)])
-        self.spread(self.query, "queries_served")
-        endless = "|".join("%%%%%%zzzzzzzz%d%%%%%%" % n for n in range(20000))
-        before = counter(self.primary, "reads_repeated")
-        for client in self.clients:
-            client.send("FT.SEARCH", "t", endless, "TIMEOUT", 16000)
-        wait_until(lambda: counter(self.primary, "reads_repeated") > before)
-        self.assertRegex(self.writer.info("commandstats")["cmdstat_ft.search"], "failed_calls=0")
+        texts = [" ".join("word%dx%d" % (i, j) for j in range(200)) for i in range(1500)]
+        self.writer.pipeline([("HSET", "w:%d" % i, "t", text) for i, text in enumerate(texts)])
+        endless = "|".join("%%%%%%zzzzzzzz%d%%%%%%" % n for n in range(1000))
+
+        def blocked(node):
+            with node.client() as client:
+                return int(client.info("clients")["blocked_clients"])
+
+        def runs_on_both():
+            """A replica that is still indexing sends its parts back at once."""
+            self.spread(self.query, "queries_served")
+            clients = self.crowd(self.primary)[:6]
+            for client in clients:
+                client.send("FT.SEARCH", "t", endless, "TIMEOUT", 12000)
+            wait_until(lambda: blocked(self.primary) == 2 * len(clients))  # each, and its part
+            if any(map(blocked, self.replicas)):
+                return True
+            for client in clients:
+                self.assertIn("timed out", str(client.read()))
+            return False
+        self.assertTrue(any(runs_on_both() for _ in range(3)))
 
     def test_a_replica_with_a_lower_limit_on_requests_costs_no_error(self):
         self.start(replica_reads="all")
