@@ -142,8 +142,11 @@ class Sources(eirtest.TestCase):
         server = self.with_files("include users.conf")
         self.write(server, "users.conf", "user default on >a ~* +@all")
         server.start().client(password="a").call("CONFIG", "REWRITE")
-        self.write(server, "users.conf", "user default on >b ~* +@all")
+        self.write(server, "users.conf", "user default on >b ~* &* +@all")
         self.expect_passwords(server.restart(), ["b"], ["a"])
+        server.client(password="b").call("CONFIG", "SET", "requirepass", "c")
+        server.client(password="c").call("CONFIG", "REWRITE")
+        self.expect_passwords(server.restart(), ["c"], ["b"])
 
     def test_a_password_that_only_the_acl_file_can_keep_is_saved(self):
         server = self.with_files(users="").start()
