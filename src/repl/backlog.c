@@ -638,10 +638,11 @@ void backlog_set_idle(struct backlog *backlog, bool is_idle)
     memory_change(backlog, 0);
 }
 
-size_t backlog_growth_left(const struct backlog *backlog)
+size_t backlog_growth_left(const struct backlog *backlog, size_t size_max)
 {
-    if (!backlog_is_started(backlog) || backlog->is_idle) return backlog->size_max;
-    return backlog->size_max - MIN(backlog->size_max, backlog_held(backlog));
+    size_t held = backlog_is_started(backlog) && !backlog->is_idle ? backlog_held(backlog) : 0;
+    size_max = MIN(size_max, backlog->size_max);
+    return size_max - MIN(size_max, held);
 }
 
 void backlog_leave_out(struct backlog *backlog, size_t size)

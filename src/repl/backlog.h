@@ -117,8 +117,9 @@ int64_t backlog_first_offset(const struct backlog *backlog); /* of the first byt
 size_t backlog_held(const struct backlog *backlog);          /* bytes held (histlen) */
 size_t backlog_size_max(const struct backlog *backlog);
 size_t backlog_memory(const struct backlog *backlog);
-/* How many more bytes it will take from the room of the keys if it has replicas. */
-size_t backlog_growth_left(const struct backlog *backlog);
+/* How many more bytes it will take from the room of the keys if it has replicas, until it is full
+ * or has `size_max`. */
+size_t backlog_growth_left(const struct backlog *backlog, size_t size_max);
 
 /* May a replica that knows this id go on at `offset` (its own + 1)? The words are for the log. */
 enum backlog_verdict {

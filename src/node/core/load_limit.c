@@ -9,6 +9,9 @@
 /* The share of the machine's memory that counts as available for data. The rest is for buffers and
  * fragmentation. */
 #define LIMIT_PERCENT 70
+/* The planner keeps at most this part of the limit free for the backlog. With more, a small node
+ * could not even take the slots of one that is fuller. */
+#define BACKLOG_PART 3
 
 uint64_t load_used_bytes(const struct node *node)
 {
@@ -28,7 +31,9 @@ uint64_t load_planned_bytes(const struct node *node)
 {
     bool is_simulated = node->options.snapshot_memory != NULL; /* and has no backlog in it */
     bool has_backlog = !is_simulated && has_any_replica(node->cluster);
-    return load_used_bytes(node) + (has_backlog ? backlog_growth_left(node->backlog) : 0);
+    if (!has_backlog) return load_used_bytes(node);
+    size_t planned_max = (size_t)(load_limit_bytes(node) / BACKLOG_PART);
+    return load_used_bytes(node) + backlog_growth_left(node->backlog, planned_max);
 }
 
 uint64_t load_machine_limit_bytes(const struct node *node)

@@ -61,14 +61,9 @@ class Memory(PlannerCase):
         data.check()
 
     def test_a_new_shard_is_not_taken_for_larger_because_it_has_no_backlog_yet(self):
-        cluster = self.form(2, 2, maxmemory=24 * MIB)
-        asked = cluster.nodes[0]
-        order(asked, "SCALE", "SHARDS", 1)
-        self.expect_shape(cluster, 1, 1)
-        for node in cluster.nodes:
-            if not node.call("ROLE")[0] == b"slave" and node not in cluster.primaries():
-                node.restart()  # a spare forgets its backlog
+        cluster = self.form(1, 2, maxmemory=16 * MIB)
         data = Data(cluster).write(1000)
+        self.join(cluster, 2)
         order(cluster.primary_of(0), "SCALE", "SHARDS", 2)
         self.expect_shape(cluster, 2, 1)
         self.assertGreater(min(map(len, slots_by_node(cluster).values())), 6000)
