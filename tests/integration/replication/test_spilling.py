@@ -158,6 +158,7 @@ class FullSync(Spilling):
 
     def test_passing_the_spill_limit_ends_the_sync(self):
         self.begin_sync(repl_spill_limit="20mb")
+        self.write(self.primary, 32)  # or a busy disk would let the output limit come first
         self.expect_failure("repl-spill-limit")
 
     def test_a_write_error_ends_the_sync(self):
@@ -222,6 +223,7 @@ class Migration(Spilling):
         self.begin_move(repl_spill_limit="20mb")
         self.target.signal(signal.SIGSTOP)
         self.addCleanup(self.target.signal, signal.SIGCONT)
+        self.write(self.source, 32)
         self.write(self.source, 100, waits_for_disk=False)
         cause = "cannot be spilled to disk (repl-spill-limit)"
         self.assertIn(cause, wait_state(self.source, "failed")["message"])
