@@ -74,6 +74,7 @@ class Case:
         self.serial = 0
         # The MAX of the last SORTBY while a LIMIT may still outrank it; 0 stands for the default.
         self.max: int | None = None
+        self.has_count = False  # any step has had a MAX or LIMIT, which lifts that default
         # The names that steps may use, and those of fields that no step has used yet.
         self.numbers, self.texts, self.lists = ["n", "m"], ["g", "c", "l", "t"], []
         self.unloaded = {*self.numbers, *self.texts}
@@ -84,7 +85,7 @@ class Case:
                                                     self.sort, self.limit)
                                   if (last, step) != (self.limit, self.sort)])
             last()
-        if self.max == 0:
+        if self.max == 0 and not self.has_count:
             self.max = 10
         self.apply_max()
         self.result = (len(self.rows) if self.total is None else self.total,
@@ -233,11 +234,12 @@ class Case:
         self.max = self.chance.choice([0, 0, 1, 7, 1000])
         if self.max:
             self.words += ["MAX", self.max]
+            self.has_count = True
         if self.chance.random() < 0.3:
             self.limit()
 
     def limit(self) -> None:
-        self.max = None
+        self.max, self.has_count = None, True
         offset, count = self.chance.choice([(0, 0), (0, 5), (3, 30), (0, 1000), (2, 1000)])
         self.words += ["LIMIT", offset, count]
         if not self.has_page:
