@@ -54,6 +54,8 @@ class Partitions(voters.VotersCase):
         primary = cluster.primary_of(0)
         replicas = cluster.replicas_of(primary)
         outages.wait_heartbeats(cluster)
+        # The heartbeats of a new primary name no offset yet, and any replica may then replace it.
+        wait_until(lambda: outages.has_short_lease(primary))
         with outages.dropped(*("tcp sport %d ip daddr %s" % (primary.port, outages.address_of(node))
                                for node in replicas)):
             primary.call("SET", "late", "kept")
