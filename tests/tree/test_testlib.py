@@ -38,7 +38,8 @@ class Runs(unittest.TestCase):
         (self.build / "notes").touch()
         self.rows = []
 
-    def add_program(self, text, suite="sim", timeout=60):
+    def add_program(self, text, suite="sim", timeout=3600):
+        """It runs at idle priority, and may get no processor for minutes beside other tests."""
         path = self.build / ("test_made_up_%d.py" % len(self.rows))
         path.write_text(HEAD + text)
         self.rows.append({"name": path.stem, "cmd": [sys.executable, str(path)], "env": {},
