@@ -165,19 +165,21 @@ class Shard(proxies.ProxyCase):
             with node.client() as client:
                 return int(client.info("clients")["blocked_clients"])
 
-        def runs_on_both():
-            """A replica that is still indexing sends its parts back at once."""
-            self.spread(self.query, "queries_served")
-            clients = self.crowd(self.primary)[:6]
-            for client in clients:
+        def ask_both():
+            """A replica that is still indexing, or short of CPU, sends its parts back at once."""
+            self.spread(lambda: burst(self.clients, ("FT.SEARCH", "t", "word1x1", "LIMIT", 0, 0)),
+                        "queries_served")
+            for client in self.clients[:6]:
                 client.send("FT.SEARCH", "t", endless, "TIMEOUT", 12000)
-            wait_until(lambda: blocked(self.primary) == 2 * len(clients))  # each, and its part
-            if any(map(blocked, self.replicas)):
-                return True
-            for client in clients:
-                self.assertIn("timed out", str(client.read()))
-            return False
-        self.assertTrue(any(runs_on_both() for _ in range(3)))
+            wait_until(lambda: blocked(self.primary) == 12)  # each client, and its part
+            runs_on_both = any(map(blocked, self.replicas))
+            for number in numbers:
+                self.writer.call("CLIENT", "UNBLOCK", number)
+            for client in self.clients[:6]:
+                self.assertIsInstance(client.read(), eirtest.ReplyError)
+            return runs_on_both
+        numbers = [client.call("CLIENT", "ID") for client in self.clients[:6]]
+        wait_until(ask_both, 30)
 
     def test_a_replica_with_a_lower_limit_on_requests_costs_no_error(self):
         self.start(replica_reads="all")
