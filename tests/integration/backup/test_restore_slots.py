@@ -17,6 +17,10 @@ def restore(node, path, *words):
                           options=["--json"]).out)
 
 
+def key_count(cluster):
+    return sum(node.call("DBSIZE") for node in cluster.primaries())
+
+
 class Slots(eirtest.TestCase):
     """The backup has about 22 MB, of which one hash tag has 7 MB."""
 
@@ -43,7 +47,9 @@ class Slots(eirtest.TestCase):
         report = restore(cluster.nodes[0], self.path, *words)
         self.assertTrue(report["ok"], report)
         self.assertEqual(report["keys"], TENANT_KEYS + OTHER_KEYS)
-        self.assertEqual(sum(node.call("DBSIZE") for node in cluster.primaries()), report["keys"])
+        # The planner may move slots again by now, and a slot on its way counts on both shards.
+        eirtest.wait_until(lambda: key_count(cluster) == report["keys"], 30,
+                           lambda: "%d keys; there are %d" % (report["keys"], key_count(cluster)))
         self.assertEqual(len(cluster.primaries()), 3)
         with cluster.client() as client:
             for index in range(0, OTHER_KEYS, 50):
