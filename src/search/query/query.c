@@ -256,6 +256,19 @@ static struct query_node *parse_brackets(struct query_parser *parser, struct byt
     return count == 4 ? query_parse_circle(parser, field) : query_parse_range(parser, field);
 }
 
+/* Returns the size of the sign that ends `text`, if that means NOT elsewhere or is what an editor
+ * makes of `-`. Punctuation without a meaning is skipped, which would turn a filter round. */
+static size_t false_negation_size(struct bytes text)
+{
+    static const char *const signs[] = { "!", "\u2212" /* minus */, "\u2013" /* en dash */ };
+    for (size_t i = 0; i < COUNT_OF(signs); i++) {
+        struct bytes sign = bytes_text(signs[i]);
+        if (text.size >= sign.size && bytes_equal(bytes_from(text, text.size - sign.size), sign))
+            return sign.size;
+    }
+    return 0;
+}
+
 /* What follows a field's name says which type the field must have. */
 static struct query_node *parse_field_clause(struct query_parser *parser)
 {
@@ -263,11 +276,11 @@ static struct query_node *parse_field_clause(struct query_parser *parser)
     if (parser->scope.is_named && parser->rules == RULES_DIALECT_2)
         return parser_fail_syntax(parser);
     size_t offset = lexer->at++;
-    /* Punctuation without a meaning is skipped, which would turn such a filter round. */
     size_t start = offset;
     while (start > 0 && lexer->text.data[start - 1] == '(') start--;
-    if (start > 0 && lexer->text.data[start - 1] == '!')
-        return parser_fail(parser, start - 1, "Syntax error: write - for NOT,");
+    size_t sign_size = false_negation_size(bytes_of(lexer->text.data, start));
+    if (sign_size > 0)
+        return parser_fail(parser, start - sign_size, "Syntax error: write - for NOT,");
     struct bytes name = parser_name(parser);
     int next = lexer_skip_space(lexer);
     if (parser->has_failed) return NULL;

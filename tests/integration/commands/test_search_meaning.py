@@ -111,7 +111,8 @@ class Meaning(eirtest.TestCase):
         for query, why in (("-@dept:hr fast", "Ambiguous"), ("~@dept:hr fast", "Ambiguous"),
                            ("@g:{x} OR @g:{y}", "for OR"), ("@t:fast OR (@g:{y})", "for OR"),
                            ("@g:{x} AND NOT @dept:hr", "for NOT"), ("!@g:{x}", "for NOT"),
-                           ("!(@g:{x})", "for NOT")):
+                           ("!(@g:{x})", "for NOT"), ("\u2212@g:{x}", "for NOT"),
+                           ("fast \u2013(@g:{x})", "for NOT")):
             self.assertIn(why, str(self.found(query)), query)
 
     def test_a_word_ranks_above_its_rarer_forms(self):
