@@ -161,6 +161,7 @@ static void note_stored_requirepass(const struct node *node, struct bytes passwo
 static bool is_implied(const struct node *node, const struct acl_user *user,
                        struct bytes requirepass)
 {
+    /* Without a line of its own, the `default` of an included file would win after a restart. */
     if (config_users_find(&users_of(node)->included, ACL_DEFAULT_USER, false) != NULL) return false;
     if (user != engine_acl(node->engine)->default_user) return false;
     struct acl_terms terms = acl_terms_of(node->engine);
