@@ -75,6 +75,10 @@ class Floods(EncryptedCase):
         set_limit(server, LIMIT)
         return server
 
+    def start_with_proxy(self):
+        """A node that belongs to no cluster closes its proxy-port after proxy-timeout."""
+        return self.start(cluster_enabled="yes", proxy_port=free_port(), proxy_timeout=3600000)
+
     def flood(self, port, count=FLOOD, is_paced=False):
         """Opens `count` connections that send nothing. With `is_paced`, each must be accepted
         before the next is opened, for a listener with a short backlog."""
@@ -102,8 +106,7 @@ class Floods(EncryptedCase):
             wait_until(lambda: server.call("PING"))
 
     def test_no_port_of_a_cluster_takes_the_last_descriptors(self):
-        server = self.start(cluster_enabled="yes", proxy_port=free_port())
-        self.flood_each(server, "tls-port", "proxy-port")
+        self.flood_each(self.start_with_proxy(), "tls-port", "proxy-port")
 
     def test_no_port_of_standalone_client_mode_takes_them(self):
         server = self.start(cluster_enabled="yes", cluster_client_mode="standalone",
@@ -113,7 +116,7 @@ class Floods(EncryptedCase):
         self.flood_each(server, "primary-port", "sentinel-port")
 
     def test_a_node_that_is_flooded_on_all_ports_joins_a_cluster(self):
-        server = self.start(cluster_enabled="yes", proxy_port=free_port())
+        server = self.start_with_proxy()
         other = self.start_server(cluster_enabled="yes")
         client = server.client()
         self.flood(server.options["tls-port"])
