@@ -9,6 +9,7 @@ import subprocess
 import sys
 import tempfile
 import textwrap
+import threading
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -16,7 +17,7 @@ PATHS = [str(ROOT / "tools"), str(ROOT / "tests" / "lib")]
 sys.path[:0] = PATHS
 import eirtest  # noqa: E402
 import resp_client  # noqa: E402
-from testlib import UsageError, catalog, durations  # noqa: E402
+from testlib import UsageError, admission, catalog, durations  # noqa: E402
 
 HEAD = """
 import os, signal, sys, threading, eirtest, resp_client
@@ -181,6 +182,30 @@ class Runs(unittest.TestCase):
                                    in durations.read().items() if depth == "usual")[1]
         self.expect(passed=5)
         self.assertEqual(sorted(self.notes()), list("abcde"))
+
+
+class Admission(unittest.TestCase):
+    def test_beyond_the_minimum_a_test_waits_for_a_short_run_queue(self):
+        samples = [20, 20, *[0] * 20]
+        gate = admission.Admission(1, lambda: samples.pop(0))
+        started, end = threading.Semaphore(0), threading.Event()
+        self.addCleanup(end.set)
+
+        def run():
+            with gate.admitted():
+                started.release()
+                end.wait()
+        left = []
+        for _ in range(admission.TESTS_MIN + 1):
+            threading.Thread(target=run).start()
+            started.acquire()
+            left.append(len(samples))
+        self.assertEqual(left, [22, 22, 16])
+
+    def test_the_thread_that_counts_is_runnable(self):
+        program = "from testlib import admission; print(admission.runnable_count())"
+        self.assertGreater(int(subprocess.check_output(
+            ["chrt", "--other", "0", sys.executable, "-c", program], cwd=PATHS[0])), 0)
 
 
 class Waits(unittest.TestCase):

@@ -5,6 +5,7 @@ lowest priority, and takes only the time that they leave. When both queues are e
 need a quiet machine and those that have run out of time run one by one.
 """
 import collections
+import contextlib
 import dataclasses
 import json
 import os
@@ -15,6 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import TextIO
 
 from . import durations, process
+from .admission import Admission
 from .catalog import Test
 
 CORES = len(os.sched_getaffinity(0))
@@ -26,6 +28,7 @@ class Schedule:
     def __init__(self, build: str, log: TextIO, waiting_max: int) -> None:
         self.build, self.log, self.waiting_max = build, log, waiting_max
         self.interrupt = threading.Event()
+        self.admission = Admission(CORES)
         self.lock = threading.Lock()  # guards all the attributes below
         # The tests that must run with no other test beside them. Each is paired with a flag that
         # says whether it is being retried.
@@ -65,7 +68,8 @@ class Schedule:
             print(outcome.output[-OUTPUT_SHOWN:], flush=True)
 
     def run_beside_others(self, test: Test) -> None:
-        outcome = self.execute(test)
+        with self.admission.admitted() if test.waits else contextlib.nullcontext():
+            outcome = self.execute(test)
         later = [(dataclasses.replace(test, cases=(case,), part=0, parts=1), reason == "late")
                  for reason in ("quiet", "late") for case in outcome.report.get(reason, [])]
         if outcome.only_ran_out_of_time and not test.has_cases:
