@@ -40,16 +40,12 @@ static struct job *worker_take_job(struct worker *worker)
     return job;
 }
 
-/* Of the calling thread alone: Linux counts threads as processes here. */
-void worker_take_lowest_priority(void *unused)
-{
-    const struct sched_param none = { 0 };
-    (void)pthread_setschedparam(pthread_self(), SCHED_OTHER, &none); /* the loop may be real-time */
-    (void)setpriority(PRIO_PROCESS, 0, 19);
-}
-
-/* Seven steps leave it a sixth of a core that it shares: enough to keep up with writers. A batch
- * thread that wakes takes the core from nobody. SCHED_IDLE would never finish on a busy machine. */
+/* Of the calling thread alone: Linux counts threads as processes here. Seven steps leave it a sixth
+ * of a core that it shares: enough to keep up with writers. A batch thread that wakes takes the
+ * core from nobody.
+ *
+ * No thread may go lower. The last thread of a killed process closes its sockets, and until then
+ * the peers see no crash. With the lowest priority that takes seconds on a busy machine. */
 void worker_lower_priority(void *unused)
 {
     const struct sched_param none = { 0 };
@@ -60,7 +56,6 @@ void worker_lower_priority(void *unused)
 static enum err try_priorities(const void *unused)
 {
     worker_lower_priority(NULL);
-    worker_take_lowest_priority(NULL);
     return ERR_NONE;
 }
 

@@ -21,13 +21,10 @@ pthread_t worker_thread(const char *name, void *(*run)(void *context), void *con
 /* False where the system has no thread to give. */
 bool worker_try_thread(const char *name, void *(*run)(void *context), void *context,
                        pthread_t *thread);
-/* False: a system call filter would kill the process for one of the two jobs below, as systemd's
- * can. Those of container runtimes allow them. Under a filter this forks, so ask at the start. */
+/* False: a system call filter would kill the process for the job below, as systemd's can.
+ * Those of container runtimes allow it. Under a filter this forks, so ask at the start. */
 bool worker_may_change_priority(void);
 /* A job: from then on its thread, which computes for long, lets others go first. */
 void worker_lower_priority(void *unused);
-/* A job: from then on its thread leaves the core to the loop whenever both want it. For work that
- * need not be in time. */
-void worker_take_lowest_priority(void *unused);
 
 #endif

@@ -369,7 +369,7 @@ static bool server_start_threads(struct server *server, const struct config *con
     server->freeing = worker_try_create("eir-free");
     server->touching = worker_try_create("eir-touch");
     if (server->touching != NULL && server->may_change_priority)
-        worker_submit(server->touching, worker_take_lowest_priority, NULL);
+        worker_submit(server->touching, worker_lower_priority, NULL);
     server->resolver = resolver_create(server_wake, server);
     if (server->freeing != NULL && server->touching != NULL && server->resolver != NULL)
         return true;

@@ -125,7 +125,7 @@ enum node_effect_type {
     NODE_RESPOND,
     NODE_RESOLVE, /* look up `host`; answer NODE_RESOLVED with the same `token` */
     NODE_FREE,    /* free the deleted values in `garbage` on another thread */
-    NODE_TOUCH,   /* fault in the pages of `region` off-thread, at the lowest priority */
+    NODE_TOUCH,   /* fault in the pages of `region` off-thread, at a lower priority */
     NODE_RUN,     /* run the job `work` (job.h), which the shell owns; answer NODE_RAN */
     /* Apply the changed listeners or directory from node_config, and answer NODE_APPLIED. `count`
      * says what has changed, as a mask of enum config_area. */

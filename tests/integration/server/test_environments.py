@@ -80,6 +80,19 @@ class Filters(Place):
                 self.assertEqual("eir-snapshot\n" in names, is_lowered, names)
                 self.assertEqual(server.stop(), 0)
 
+    def test_no_thread_is_so_weak_that_it_keeps_the_sockets_of_a_killed_server_open(self):
+        server = self.behind(OWN_UNIT).start()
+        self.save(server)
+        pid = server.process.pid
+
+        def steps_down():
+            return {pathlib.Path("/proc/%s/comm" % thread).read_text().strip():
+                    os.getpriority(os.PRIO_PROCESS, int(thread))
+                    - os.getpriority(os.PRIO_PROCESS, pid)
+                    for thread in os.listdir("/proc/%d/task" % pid)}
+        wait_until(lambda: steps_down()["eir-touch"] > 0)
+        self.assertLessEqual(max(steps_down().values()), 7, steps_down())
+
     def test_a_cluster_of_services_forms_and_fails_over(self):
         program = self.behind(OWN_UNIT).program
         cluster = self.start_cluster(shards=1, replicas=1, programs=[program])
