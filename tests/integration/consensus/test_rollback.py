@@ -245,7 +245,9 @@ class UnderWrites(voters.VotersCase):
                     voters.promote(cluster, cluster.replicas_of(primary)[0])
                     primary.stop()
                 writer.wait_progress(50)
-                voters.wait_follows(primary.start(), cluster.primary_of(0))
+                # A node that has just restarted still lists its old slots.
+                successor = cluster.primary_of(0)
+                voters.wait_follows(primary.start(), successor)
             eirtest.wait_replicated(cluster.primary_of(0), 2)
             voters.wait_voters(cluster, 3)
             if writer.lost(cluster):
