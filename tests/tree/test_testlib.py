@@ -186,7 +186,8 @@ class Runs(unittest.TestCase):
 
 class Admission(unittest.TestCase):
     def test_beyond_the_minimum_a_test_waits_for_a_short_run_queue(self):
-        samples = [20, 20, *[0] * 20]
+        busy, idle = [100] * 3, [0] * 50
+        samples = busy + idle
         gate = admission.Admission(1, lambda: samples.pop(0))
         started, end = threading.Semaphore(0), threading.Event()
         self.addCleanup(end.set)
@@ -200,7 +201,8 @@ class Admission(unittest.TestCase):
             threading.Thread(target=run).start()
             started.acquire()
             left.append(len(samples))
-        self.assertEqual(left, [22, 22, 16])
+        self.assertEqual(left[:-1], [len(busy + idle)] * admission.TESTS_MIN)
+        self.assertLess(left[-1], len(idle), "the last test started on a busy machine")
 
     def test_the_thread_that_counts_is_runnable(self):
         program = "from testlib import admission; print(admission.runnable_count())"

@@ -43,13 +43,15 @@ class Slots(eirtest.TestCase):
             client.call("CONFIG", "SET", "maxmemory",
                         int(client.info("memory")["used_memory_startup"]) + (room_mb << 20))
 
-    def expect_restored(self, cluster, *words):
+    def expect_restored(self, cluster, *words, planner_runs=False):
         report = restore(cluster.nodes[0], self.path, *words)
         self.assertTrue(report["ok"], report)
         self.assertEqual(report["keys"], TENANT_KEYS + OTHER_KEYS)
-        # The planner may move slots again by now, and a slot on its way counts on both shards.
-        eirtest.wait_until(lambda: key_count(cluster) == report["keys"], 30,
-                           lambda: "%d keys; there are %d" % (report["keys"], key_count(cluster)))
+        if planner_runs:  # it may move slots again by now, and such a slot counts on both shards
+            eirtest.wait_until(lambda: key_count(cluster) == report["keys"], 30,
+                               lambda: "all keys; there are %d" % key_count(cluster))
+        else:
+            self.assertEqual(key_count(cluster), report["keys"])
         self.assertEqual(len(cluster.primaries()), 3)
         with cluster.client() as client:
             for index in range(0, OTHER_KEYS, 50):
@@ -63,7 +65,7 @@ class Slots(eirtest.TestCase):
 
     def test_slots_move_beside_the_planner_which_runs_again_afterwards(self):
         cluster = self.start(10, replicas=1, cluster_rebalance="yes")
-        self.assertGreater(self.expect_restored(cluster), 0)
+        self.assertGreater(self.expect_restored(cluster, planner_runs=True), 0)
         self.assertEqual(planner.plan(cluster.nodes[0])["pause-seconds"], 0)
 
     def test_a_cache_evicts_nothing_and_an_operators_pause_stays(self):

@@ -122,7 +122,9 @@ class Probes(PagesCase):
         primary = self.start_server()
         primary.call("CONFIG", "SET", "requirepass", "sesame")
         replica = self.start_with_pages(replicaof=("127.0.0.1", primary.port))
-        self.wait_page(replica, "/ready", 503, "primaryauth")
+        # Until it has reached its primary, the replica gives another reason.
+        wait_until(lambda: "primaryauth" in ask(replica.pages, "/ready")[1], 20)
+        self.assertEqual(ask(replica.pages, "/ready")[0], 503)
         replica.call("CONFIG", "SET", "primaryauth", "sesame")
         self.wait_page(replica, "/ready", 200)
 

@@ -42,14 +42,9 @@ class PagesCase(eirtest.TestCase):
         return server.start(wait=wait)
 
     def wait_page(self, server, path, status, text=""):
-        """Waits for one answer with both the status and the text. A node may give the same status
-        for another reason first, as a replica does before it has reached its primary."""
-        seen = []
-
-        def matches():
-            seen[:] = ask(server.pages, path)
-            return seen[0] == status and text in seen[1]
-        wait_until(matches, 20, lambda: "%s is %d with %r; it is %s" % (path, status, text, seen))
+        """Checks the status and the text of a page."""
+        wait_until(lambda: ask(server.pages, path)[0] == status, 20, "%s is %d" % (path, status))
+        self.assertIn(text, ask(server.pages, path)[1])
 
 
 def status(node):
