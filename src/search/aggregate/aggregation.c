@@ -23,6 +23,7 @@ struct aggregation {
     struct collector *source, *target;
     size_t source_at;
     uint64_t total;
+    uint64_t skipped_group_count; /* of the first step */
     struct fusion fusion; /* in the second stage of FT.HYBRID */
 
     bool is_part;
@@ -61,6 +62,7 @@ static void forget_rows(struct aggregation *aggregation)
     collector_destroy(aggregation->source);
     collector_destroy(aggregation->target);
     aggregation->source = aggregation->target = NULL;
+    aggregation->skipped_group_count = 0;
     forget_loose_keys(aggregation);
     fusion_fini(&aggregation->fusion);
     workspace_release(&aggregation->space, &aggregation->part);
@@ -208,6 +210,26 @@ void aggregation_add_equal_rows(struct aggregation *aggregation, uint64_t count)
     if (evaluate(aggregation)) collector_add_count(aggregation->target, aggregation->values, count);
 }
 
+uint64_t aggregation_wanted_group_count(const struct aggregation *aggregation)
+{
+    ensure(aggregation_only_counts(aggregation));
+    const struct pipeline_step *group = aggregation->pipeline.steps, *sort = group + 1;
+    /* Only for 0.6: it puts values that differ in case into one group. */
+    if (aggregation->space.has_older_member) return UINT64_MAX;
+    /* A low count of one shard may be part of a high sum. */
+    if (aggregation->is_part || group->kind != PIPE_GROUP || group->key_count != 1)
+        return UINT64_MAX;
+    bool goes_by_count = sort->kind == PIPE_SORT && sort->key_count > 0 &&
+                         sort->keys[0].slot >= group->key_count && sort->keys[0].is_descending;
+    return goes_by_count ? sort->end : UINT64_MAX;
+}
+
+void aggregation_skip_groups(struct aggregation *aggregation, uint64_t count)
+{
+    ensure(aggregation_wanted_group_count(aggregation) != UINT64_MAX);
+    aggregation->skipped_group_count += count;
+}
+
 /* ---- Parts ---- */
 
 /* Its shard has run the steps before the collector. False: the item is malformed. */
@@ -283,6 +305,8 @@ static bool run_stages(struct aggregation *aggregation, int64_t *work)
     while (pass_rows(aggregation, work) && collector_finish(aggregation->target, work)) {
         if (aggregation->last_step->gives_total)
             aggregation->total = collector_added_count(aggregation->target);
+        if (aggregation->last_step->gives_total && aggregation->last_step == pipeline->steps + 1)
+            aggregation->total += aggregation->skipped_group_count;
         if (aggregation->last_step == &pipeline->steps[pipeline->step_count - 1]) return true;
         begin_stage(aggregation, aggregation->last_step + 1);
     }

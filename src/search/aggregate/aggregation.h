@@ -49,6 +49,11 @@ void aggregation_keep_row(struct aggregation *aggregation, struct bytes key);
  * and added together. */
 bool aggregation_only_counts(const struct aggregation *aggregation);
 void aggregation_add_equal_rows(struct aggregation *aggregation, uint64_t count);
+/* For one that only counts. If each loaded value is a group of its own, and only those with the n
+ * highest counts can be in the result, this returns n, and else UINT64_MAX. The caller may then
+ * leave out groups with lower counts, and says how many, because the total has them. */
+uint64_t aggregation_wanted_group_count(const struct aggregation *aggregation);
+void aggregation_skip_groups(struct aggregation *aggregation, uint64_t count);
 
 /* Adds a shard's part in place of rows. It takes from `rest` what it has read. */
 enum scan_state aggregation_merge(struct aggregation *aggregation, struct bytes *rest,

@@ -7,11 +7,11 @@
 
 /* A row that is loaded costs as much as clearing and passing so many counts. */
 #define COUNTS_PER_ROW 64
-/* So many counts are copied in one step. */
+/* So many counts are copied, or searched for the highest, in one step. */
 #define KEPT_COUNTS_MAX 16384
 
 struct tag_tally {
-    struct workspace *space;              /* borrowed */
+    struct aggregation *aggregation;      /* borrowed */
     const struct search_matches *matches; /* borrowed */
     const struct tag_values *values;      /* borrowed */
     uint32_t field;
@@ -19,6 +19,7 @@ struct tag_tally {
      * that is not so for a blank piece, which split() leaves out. */
     bool counts_pieces, skips_blanks;
     bool has_chosen, has_all;
+    bool has_left_rows; /* which may add to any group */
     uint64_t match_count;
     uint64_t *counts; /* owned; NULL: the matches are left to be rows */
     uint32_t ordinal_end, next_ordinal;
@@ -96,7 +97,7 @@ static void count_records(struct tag_tally *tally, struct match_batch *batch, in
 static bool take_counts(struct tag_tally *tally)
 {
     size_t size = tally->values->ordinal_end * sizeof(*tally->counts);
-    if (!workspace_take(tally->space, size)) return false;
+    if (!workspace_take(aggregation_workspace(tally->aggregation), size)) return false;
     tally->ordinal_end = tally->values->ordinal_end;
     tally->counts = memory_alloc_zero(size);
     return true;
@@ -124,6 +125,7 @@ static void sift(void *context, struct match_batch *batch, int64_t *work)
     match_batch_keep(batch, places, left);
     if (left > 0) count_records(tally, batch, work);
     tally->match_count += count - batch->ids.count;
+    tally->has_left_rows |= batch->ids.count > 0;
 }
 
 /* Whether the references to the pieces are the counts that the matches would give. */
@@ -157,7 +159,7 @@ struct tag_tally *tag_tally_create(struct aggregation *aggregation, struct searc
     ptrdiff_t field = find_field(aggregation_pipeline(aggregation), matches->index);
     if (field < 0) return NULL;
     struct tag_tally *tally = memory_alloc(sizeof(*tally));
-    *tally = (struct tag_tally){ aggregation_workspace(aggregation), matches,
+    *tally = (struct tag_tally){ aggregation, matches,
                                  doc_columns_tags(&matches->index->docs.columns, (uint32_t)field),
                                  (uint32_t)field };
     ensure(tally->values != NULL);
@@ -177,7 +179,7 @@ struct tag_tally *tag_tally_create(struct aggregation *aggregation, struct searc
 void tag_tally_destroy(struct tag_tally *tally)
 {
     if (tally == NULL) return;
-    workspace_give(tally->space, tally->ordinal_end * sizeof(*tally->counts));
+    workspace_give(aggregation_workspace(tally->aggregation), tally->ordinal_end * sizeof(*tally->counts));
     memory_free(tally->counts);
     memory_free(tally);
 }
@@ -187,8 +189,39 @@ bool tag_tally_has_all(const struct tag_tally *tally)
     return tally->has_all;
 }
 
+static uint32_t count_at_least(const struct tag_tally *tally, uint64_t min, int64_t *work)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < tally->ordinal_end; i++) count += tally->counts[i] >= min;
+    *work -= 1 + tally->ordinal_end / 32;
+    return count;
+}
+
+/* A group costs as much as twenty matches, and a facet shows few of them. Those that tie with the
+ * last one stay, since their values decide. */
+static void skip_low_counts(struct tag_tally *tally, int64_t *work)
+{
+    uint64_t wanted = aggregation_wanted_group_count(tally->aggregation);
+    if (tally->has_left_rows || wanted >= tally->ordinal_end ||
+        tally->ordinal_end > KEPT_COUNTS_MAX)
+        return;
+    uint64_t *counts = tally->counts, low = 1, high = 0;
+    for (uint32_t i = 0; i < tally->ordinal_end; i++) high = MAX(high, counts[i]);
+    while (low < high) {
+        uint64_t middle = high - (high - low) / 2;
+        if (count_at_least(tally, middle, work) >= wanted)
+            low = middle;
+        else
+            high = middle - 1;
+    }
+    aggregation_skip_groups(tally->aggregation,
+                            count_at_least(tally, 1, work) - count_at_least(tally, low, work));
+    for (uint32_t i = 0; i < tally->ordinal_end; i++) counts[i] = counts[i] < low ? 0 : counts[i];
+}
+
 bool tag_tally_next(struct tag_tally *tally, struct tag_count *next, int64_t *work)
 {
+    if (tally->next_ordinal == 0) skip_low_counts(tally, work);
     uint32_t ordinal = tally->next_ordinal;
     while (ordinal < tally->ordinal_end && tally->counts[ordinal] == 0) ordinal++;
     *work -= 1 + (ordinal - tally->next_ordinal) / 16;

@@ -23,7 +23,8 @@ struct tag_count {
     uint64_t count;
 };
 
-/* After the last match: takes the next value that some have. False: there is none. */
+/* After the last match: takes the next value that some have, unless its count is too low for the
+ * result. False: there is none. */
 bool tag_tally_next(struct tag_tally *tally, struct tag_count *next, int64_t *work);
 /* The matches that it has counted. */
 uint64_t tag_tally_match_count(const struct tag_tally *tally);

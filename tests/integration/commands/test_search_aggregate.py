@@ -1,4 +1,5 @@
 """Tests FT.AGGREGATE and its cursors on one server."""
+import itertools
 import json
 import random
 import time
@@ -48,6 +49,34 @@ class Aggregations(eirtest.TestCase):
                              [2, [b"g", wanted, b"n", b"200"], [b"g", None, b"n", b"1"]])
             self.assertEqual(self.ask("FT.AGGREGATE j * LOAD 1 g GROUPBY 1 @g")[1],
                              [b"g", value.encode()])
+
+    def test_the_highest_counts_by_a_tag_are_the_first_of_all_counts(self):
+        """A FILTER that passes every group keeps the query from leaving out low counts."""
+        chance = random.Random(1)
+        self.ask("FT.CREATE h PREFIX 1 h: SCHEMA g TAG n NUMERIC")
+        self.ask("FT.CREATE j ON JSON PREFIX 1 j: SCHEMA $.g AS g TAG $.n AS n NUMERIC")
+        values = [None, "", "a", "A", " a", *("v%d" % rank for rank in range(40))]
+        for key in range(400):
+            tags = [values[min(chance.randrange(45), chance.randrange(45))] for _ in range(2)]
+            self.client.call("HSET", "h:%d" % key, "n", key,
+                             *([] if tags[0] is None else ["g", tags[0]]))
+            self.client.call("JSON.SET", "j:%d" % key, "$", json.dumps({"n": key, "g": tags}))
+        orders = ["2 @c DESC MAX %d" % count for count in (1, 2, 7, 30, 45, 100)] + [
+            "2 @c DESC", "2 @c ASC MAX 3", "2 @g DESC MAX 3", "4 @c DESC @g DESC MAX 9",
+            "2 @c DESC LIMIT 5 5", "2 @c DESC LIMIT 0 0", "2 @c DESC MAX 9 SORTBY 2 @g ASC MAX 4",
+            "2 @c DESC MAX 9 FILTER @c<20", "2 @c DESC MAX 9 GROUPBY 0 REDUCE SUM 1 @c AS s"]
+        # The second round has values that the index does not count, in the rarest group too.
+        for odd in [], ["v39"] * 30 + ["x" * 300] * 20 + ["a,b"] * 20:
+            for key, tag in enumerate(odd):
+                self.client.call("HSET", "h:%d" % key, "g", tag)
+                self.client.call("JSON.SET", "j:%d" % key, "$.g", json.dumps([tag, "y" * 300]))
+            for index, query, order in itertools.product(
+                    "hj", ["*", "@n:[0,99]", "@n:[0,4]", "@n:[-2,-1]"], orders):
+                request = "FT.AGGREGATE %s %s GROUPBY 1 @g REDUCE COUNT 0 AS c %%s SORTBY %s" % (
+                    index, query, order)
+                wanted = self.ask(request % "FILTER @c>0")
+                self.assertIsInstance(wanted, list)
+                self.assertEqual(self.ask(request % ""), wanted, request)
 
     def test_a_limit_just_before_sortby_counts_as_if_it_followed(self):
         self.assertEqual(self.ask("FT.AGGREGATE i * LIMIT 3 20 SORTBY 2 @t DESC"),
