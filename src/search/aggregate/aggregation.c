@@ -24,7 +24,7 @@ struct aggregation {
     size_t source_at;
     uint64_t total;
     uint64_t skipped_group_count; /* of the first step */
-    struct fusion fusion; /* in the second stage of FT.HYBRID */
+    struct fusion fusion;         /* in the second stage of FT.HYBRID */
 
     bool is_part;
     const uint8_t *loose_slots; /* borrowed */

@@ -179,7 +179,8 @@ struct tag_tally *tag_tally_create(struct aggregation *aggregation, struct searc
 void tag_tally_destroy(struct tag_tally *tally)
 {
     if (tally == NULL) return;
-    workspace_give(aggregation_workspace(tally->aggregation), tally->ordinal_end * sizeof(*tally->counts));
+    workspace_give(aggregation_workspace(tally->aggregation),
+                   tally->ordinal_end * sizeof(*tally->counts));
     memory_free(tally->counts);
     memory_free(tally);
 }

@@ -132,16 +132,15 @@ static struct search_match next_nearest(struct search_matches *matches)
     return (struct search_match){ .doc = doc, .distance = hit.distance };
 }
 
-/* Only documents that the snapshot sees are kept, since any other may be freed before its turn. */
-static void fetch_by_vectors(struct search_matches *matches, int64_t *work)
+/* Most hits are too far, and their records are not read. Only documents that the snapshot sees are
+ * kept, since any other may be freed before its turn. */
+static void fetch_hits(struct search_matches *matches, const struct vector_hit *hits,
+                       size_t hit_count, int64_t *work)
 {
     const struct doc_table *docs = &matches->index->docs;
-    probe_enter(matches->request->probe, STAGE_MATCHING, NULL);
-    struct vector_hit hits[MATCH_FETCH_MAX];
-    size_t hit_count = vector_scan_next(matches->knn, hits, MATCH_FETCH_MAX, work), count = 0;
-    if (vector_scan_is_done(matches->knn)) matches->candidates.from = ID_END;
+    size_t count = 0;
     for (size_t i = 0; i < hit_count; i++) {
-        if (hits[i].distance > matches->distance_max) continue;
+        if (!(hits[i].distance <= matches->distance_max)) continue;
         const struct search_doc *doc = doc_table_doc(docs, &matches->snapshot, hits[i].id);
         __builtin_prefetch(doc);
         matches->fetched[count] = (struct search_match){ doc, hits[i].distance };
@@ -155,6 +154,28 @@ static void fetch_by_vectors(struct search_matches *matches, int64_t *work)
             matches->fetched[matches->fetched_count++] = match;
     }
     *work -= 1 + 2 * (int64_t)count;
+}
+
+static void fetch_by_vectors(struct search_matches *matches, int64_t *work)
+{
+    probe_enter(matches->request->probe, STAGE_MATCHING, NULL);
+    struct vector_hit hits[MATCH_FETCH_MAX];
+    size_t count = vector_scan_next(matches->knn, hits, MATCH_FETCH_MAX, work);
+    if (vector_scan_is_done(matches->knn)) matches->candidates.from = ID_END;
+    fetch_hits(matches, hits, count, work);
+}
+
+static void measure_from_batch(struct search_matches *matches, int64_t *work)
+{
+    static_assert(MATCH_FETCH_MAX <= VECTOR_BATCH_MAX);
+    probe_enter(matches->request->probe, STAGE_MATCHING, NULL);
+    struct vector_hit hits[MATCH_FETCH_MAX];
+    size_t count = MIN(matches->batch.ids.count - matches->batch_at, (uint32_t)MATCH_FETCH_MAX);
+    for (uint32_t i = 0; i < count; i++)
+        hits[i].id = batch_id(matches->batch.ids, matches->batch_at + i);
+    count = vector_scan_measure(matches->knn, hits, count, work);
+    matches->batch_at += (uint32_t)count;
+    fetch_hits(matches, hits, count, work);
 }
 
 /* ---- Scores ---- */
@@ -287,8 +308,6 @@ static void fetch_from_batch(struct search_matches *matches, int64_t *work)
         matches->fetched[i] =
             (struct search_match){ .doc = docs[i],
                                    .score = batch->scores != NULL ? batch->scores[at + i] : 0 };
-    for (uint32_t i = 0; matches->knn != NULL && i < count; i++)
-        vector_scan_prefetch(matches->knn, batch_id(batch->ids, at + i));
     matches->batch_at += count;
     matches->fetched_at = 0;
     matches->fetched_count = count;
@@ -304,15 +323,6 @@ static enum match_result score_last(struct search_matches *matches, struct searc
     enum match_result result = matches_score(matches, match, work, error);
     matches->awaits_score = result != MATCH_FOUND;
     return result;
-}
-
-/* False: it lacks the vector of KNN. */
-static bool take_fetched(struct search_matches *matches, struct search_match *match, int64_t *work)
-{
-    *match = matches->fetched[matches->fetched_at++];
-    if (matches->knn == NULL || reads_all_vectors(matches)) return true;
-    probe_enter(matches->request->probe, STAGE_MATCHING, NULL);
-    return vector_scan_distance(matches->knn, match->doc->id, &match->distance, work);
 }
 
 enum match_result matches_next(struct search_matches *matches, struct search_match *match,
@@ -336,11 +346,12 @@ enum match_result matches_next(struct search_matches *matches, struct search_mat
     }
     do {
         if (matches->fetched_at < matches->fetched_count) {
-            if (take_fetched(matches, match, work))
-                return matches->batch.has_exact_scores ? MATCH_FOUND
-                                                       : score_last(matches, match, work, error);
-        } else if (!matches->is_asking && matches->batch_at < matches->batch.ids.count) {
-            fetch_from_batch(matches, work);
+            *match = matches->fetched[matches->fetched_at++];
+            return matches->batch.has_exact_scores ? MATCH_FOUND
+                                                   : score_last(matches, match, work, error);
+        }
+        if (!matches->is_asking && matches->batch_at < matches->batch.ids.count) {
+            (matches->knn != NULL ? measure_from_batch : fetch_from_batch)(matches, work);
         } else if (!matches->is_asking &&
                    candidates_have_ended(&matches->candidates, &matches->snapshot)) {
             return MATCH_END;

@@ -9,7 +9,6 @@
 
 /* The first round is so wide that too few matches are this many standard deviations away. */
 #define WIDTH_DEVIATIONS 3
-#define MEASURED_MAX     16
 
 struct near_match {
     uint64_t id;
@@ -148,24 +147,23 @@ static void keep_hit(struct nearest *nearest, struct vector_hit hit, size_t want
     nearest->hit_count = MIN(nearest->hit_count + 1, wanted_count);
 }
 
-static void measure(struct nearest *nearest, const struct nearest_query *query, const uint64_t *ids,
-                    size_t count, int64_t *work)
+static void measure(struct nearest *nearest, const struct nearest_query *query,
+                    struct vector_hit *hits, size_t count, int64_t *work)
 {
     const struct iterator_context *context = &query->plan->context;
-    const struct search_doc *docs[MEASURED_MAX];
-    for (size_t i = 0; i < count; i++) vector_scan_prefetch(query->vectors, ids[i]);
+    const struct search_doc *docs[VECTOR_BATCH_MAX];
     for (size_t i = 0; i < count; i++) {
-        docs[i] = doc_table_doc(&context->index->docs, context->snapshot, ids[i]);
+        docs[i] = doc_table_doc(&context->index->docs, context->snapshot, hits[i].id);
         __builtin_prefetch(docs[i]);
     }
+    for (size_t done = 0; done < count;)
+        done += vector_scan_measure(query->vectors, hits + done, count - done, work);
     for (size_t i = 0; i < count; i++) {
-        struct vector_hit hit = { .id = ids[i] };
-        if (docs[i] == NULL || !vector_scan_distance(query->vectors, hit.id, &hit.distance, work))
-            continue;
+        if (docs[i] == NULL || isnan(hits[i].distance)) continue;
         *work -= 15;
         if (doc_table_sees(&context->index->docs, context->snapshot, docs[i]) &&
             doc_filter_admits(query->filter, docs[i]))
-            keep_hit(nearest, hit, query->wanted_count);
+            keep_hit(nearest, hits[i], query->wanted_count);
     }
 }
 
@@ -177,15 +175,15 @@ static bool measure_candidates(struct nearest *nearest, const struct nearest_que
     if (nearest->hits == NULL)
         nearest->hits = memory_alloc((wanted_count + 1) * sizeof(*nearest->hits));
     while (nearest->at < end) {
-        uint64_t ids[MEASURED_MAX];
+        struct vector_hit hits[VECTOR_BATCH_MAX];
         size_t count = 0, lack = wanted_count - nearest->hit_count;
-        size_t count_max = lack > 0 ? MIN(lack, (size_t)MEASURED_MAX) : MEASURED_MAX;
+        size_t count_max = lack > 0 ? MIN(lack, (size_t)VECTOR_BATCH_MAX) : VECTOR_BATCH_MAX;
         double max = lack > 0 ? INFINITY : nearest->hits[wanted_count - 1].distance;
         for (; count < count_max && nearest->at < end; nearest->at++)
             if ((nearest->matches == NULL || nearest->matches[nearest->at]) &&
                 !(vector_scan_candidate_min(query->vectors, nearest->at) > max))
-                ids[count++] = vector_scan_candidate_id(query->vectors, nearest->at, work);
-        measure(nearest, query, ids, count, work);
+                hits[count++].id = vector_scan_candidate_id(query->vectors, nearest->at, work);
+        measure(nearest, query, hits, count, work);
         if (*work <= 0) return false;
     }
     return true;

@@ -10,9 +10,7 @@
 #define SQUARE_MAX     1e30
 #define SQUARE_EXTREME (-1.0) /* stands for any other square but 0 */
 
-/* What takes a unit of work: reading from main memory, and computing without vector instructions.
- */
-#define BYTES_PER_WORK    256
+/* Without vector instructions, so many elements take a unit of work. */
 #define ELEMENTS_PER_WORK 2
 
 DISTANCE_SUMS(scalar, , sum_elements);
@@ -167,7 +165,7 @@ static double rounded(const struct vector_space *space, double value)
 double vector_distance(const struct vector_space *space, struct vector a, struct vector b,
                        int64_t *work)
 {
-    *work -= (int64_t)(1 + space->size / BYTES_PER_WORK);
+    *work -= (int64_t)(1 + space->size / VECTOR_READ_BYTES_PER_WORK);
     double distance;
     if (space->metric == METRIC_L2) {
         distance = space->sum(a.elements, b.elements, space->dimension);

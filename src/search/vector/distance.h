@@ -54,6 +54,9 @@ struct vector {
 /* What COSINE needs to know of a vector's length, so that it is computed only once. */
 double vector_square(const struct vector_space *space, const char *elements);
 
+/* Reading so many bytes from main memory takes a unit of work. */
+#define VECTOR_READ_BYTES_PER_WORK 256
+
 /* L2 is the sum of the squared differences, IP is 1 less the dot product, and COSINE is 1 less the
  * cosine, or 1 if a vector is all zero. The result has single precision, except for FLOAT64. It is
  * never NaN, so that distances have a total order. Subtracts its cost from `work` (limits.h). */

@@ -77,8 +77,12 @@ void vector_scan_destroy(struct vector_scan *scan); /* NULL is allowed */
 
 /* The distance of one document. False: the scan sees no vector of it. */
 bool vector_scan_distance(struct vector_scan *scan, uint64_t id, double *distance, int64_t *work);
-/* Lets the processor fetch the vector that vector_scan_distance is soon to read. */
-void vector_scan_prefetch(const struct vector_scan *scan, uint64_t id);
+/* The same for the ids of up to VECTOR_BATCH_MAX hits, whose waits for memory then overlap. A
+ * distance is NaN if there is no vector. Returns how many it has done within `work`: at least one.
+ */
+#define VECTOR_BATCH_MAX 16
+size_t vector_scan_measure(struct vector_scan *scan, struct vector_hit *hits, size_t count,
+                           int64_t *work);
 /* Writes the next documents to `hits`, until `capacity` or `work` is used up, and returns their
  * number, which may be 0 before the end. Each comes once, and not in the order of the ids. */
 size_t vector_scan_next(struct vector_scan *scan, struct vector_hit *hits, size_t capacity,

@@ -55,26 +55,54 @@ static double nearest(const struct vector_scan *scan, const struct vector_segmen
     return least;
 }
 
-bool vector_scan_distance(struct vector_scan *scan, uint64_t id, double *distance, int64_t *work)
-{
-    *work -= 5;
+struct found_row {
     struct vector_segment *segment;
-    const struct vector_row *row = vector_store_find(scan->store, id, &segment);
-    if (row == NULL || !vector_scan_sees(scan, row)) return false;
-    *distance = nearest(scan, segment, row, work);
-    return true;
+    const struct vector_row *row; /* NULL: the scan sees none */
+};
+
+static struct found_row find_row(const struct vector_scan *scan, uint64_t id, int64_t *work)
+{
+    struct found_row found;
+    found.row = vector_store_find(scan->store, id, &found.segment);
+    *work -= 5;
+    return found.row != NULL && vector_scan_sees(scan, found.row) ? found : (struct found_row){ 0 };
 }
 
-void vector_scan_prefetch(const struct vector_scan *scan, uint64_t id)
+bool vector_scan_distance(struct vector_scan *scan, uint64_t id, double *distance, int64_t *work)
 {
-    struct vector_segment *segment;
-    const struct vector_row *row = vector_store_find(scan->store, id, &segment);
-    if (row == NULL) return;
-    size_t size = scan->store->space.size;
-    __builtin_prefetch(&segment->squares[row->first]);
+    struct found_row found = find_row(scan, id, work);
+    if (found.row != NULL) *distance = nearest(scan, found.segment, found.row, work);
+    return found.row != NULL;
+}
+
+/* It is inlined, because gcc drops a call of a function that only prefetches. */
+static inline __attribute__((always_inline)) void prefetch_row(struct found_row found, size_t size)
+{
+    if (found.row == NULL) return;
+    __builtin_prefetch(&found.segment->squares[found.row->first]);
     for (size_t at = 0; at < MIN(size, PREFETCH_START_SIZE); at += LINE_SIZE)
-        __builtin_prefetch(segment->elements + row->first * size + at);
-    __asm__ volatile(""); /* gcc drops a call of a function that only prefetches */
+        __builtin_prefetch(found.segment->elements + found.row->first * size + at);
+}
+
+size_t vector_scan_measure(struct vector_scan *scan, struct vector_hit *hits, size_t count,
+                           int64_t *work)
+{
+    ensure(count > 0 && count <= VECTOR_BATCH_MAX);
+    struct found_row found[VECTOR_BATCH_MAX];
+    size_t size = scan->store->space.size, taken = 0, total_size = 0;
+    do {
+        found[taken] = find_row(scan, hits[taken].id, work);
+        if (found[taken].row != NULL) total_size += found[taken].row->count * size;
+    } while (++taken < count && (int64_t)(total_size / VECTOR_READ_BYTES_PER_WORK) < *work);
+
+    size_t lead = PREFETCH_DISTANCE / MIN(size, PREFETCH_START_SIZE);
+    for (size_t i = 0; i < MIN(lead, taken); i++) prefetch_row(found[i], size);
+    for (size_t i = 0; i < taken; i++) {
+        if (i + lead < taken) prefetch_row(found[i + lead], size);
+        hits[i].distance =
+            found[i].row != NULL ? nearest(scan, found[i].segment, found[i].row, work) : NAN;
+    }
+    return taken;
 }
 
 bool vector_scan_is_done(const struct vector_scan *scan)
@@ -82,7 +110,6 @@ bool vector_scan_is_done(const struct vector_scan *scan)
     return scan->cursor > scan->last_id;
 }
 
-/* It is inlined, because gcc drops a call of a function that only prefetches. */
 static inline __attribute__((always_inline)) void prefetch_after(
     const struct vector_segment *segment, const struct vector_row *row, size_t size)
 {
