@@ -103,7 +103,7 @@ static bool take_counts(struct tag_tally *tally)
     return true;
 }
 
-static void sift(void *context, struct match_batch *batch, int64_t *work)
+static void prefilter(void *context, struct match_batch *batch, int64_t *work)
 {
     struct tag_tally *tally = context;
     const struct search_matches *matches = tally->matches;
@@ -168,8 +168,8 @@ struct tag_tally *tag_tally_create(struct aggregation *aggregation, struct searc
         groups_by_pieces(aggregation_pipeline(aggregation), definition, tally->field);
     tally->skips_blanks = tally->counts_pieces && !definition->is_json;
     matches->scores_all = false;
-    matches->sift = sift;
-    matches->sift_context = tally;
+    matches->prefilter = prefilter;
+    matches->prefilter_context = tally;
     if (tally->values->ordinal_end <= KEPT_COUNTS_MAX && matches_all_records(tally) &&
         take_counts(tally))
         copy_kept_counts(tally);

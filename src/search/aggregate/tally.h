@@ -11,7 +11,7 @@ struct tag_tally;
 /* Whether the load gives a value that the index may have (tag_values.h). */
 bool tag_tally_knows_load(const struct search_index *index, const struct pipeline_load *load);
 
-/* Sifts the matches, which must not have begun, and borrows them and the aggregation. Only those
+/* Counts the matches, which must not have begun, and borrows them and the aggregation. Only those
  * that it has not counted are left. NULL: counts would not give the aggregation's result. */
 struct tag_tally *tag_tally_create(struct aggregation *aggregation, struct search_matches *matches);
 void tag_tally_destroy(struct tag_tally *tally); /* at any time; NULL is allowed */

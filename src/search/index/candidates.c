@@ -1,7 +1,7 @@
 /* Choosing where the candidates come from, and reading them. */
 #include "search/index/candidates.h"
 
-#include "search/index/pour.h"
+#include "search/index/materialize.h"
 
 /* Returns the operand that every match must match, and that has the fewest. */
 static struct search_iterator *find_lead(struct search_iterator *iterator)
@@ -31,14 +31,14 @@ static void choose(struct candidates *candidates, struct iterator_context *conte
     } else if (lead->kind == ITERATOR_LIST) {
         candidates->list = lead->list;
         lead->is_lead = true;
-    } else if (lead->pours) {
-        /* Pouring an id costs about twice as much as asking for one. */
+    } else if (lead->is_listable) {
+        /* Materializing an id costs about twice as much as asking for one. */
         uint64_t left = MIN(doc_table_id_count(&context->index->docs),
                             context->snapshot->last_id + 1 - candidates->from);
         if (lead->estimate > left / 2) return;
-        candidates->list =
-            pour_create_list(context, pour_bounds(context, lead->estimate, candidates->from));
-        candidates->poured = lead;
+        candidates->list = materialize_create_list(
+            context, materialize_bounds(context, lead->estimate, candidates->from));
+        candidates->materialized = lead;
         lead->is_lead = true;
     }
 }
@@ -62,9 +62,10 @@ void candidates_next(struct candidates *candidates, struct iterator_context *con
     const struct index_loops *loops = context->reader.loops;
     batch->count = 0;
     if (!candidates->has_chosen) choose(candidates, context, root);
-    if (candidates->poured != NULL && !pour_and_sort(context, candidates->poured, candidates->list))
+    if (candidates->materialized != NULL &&
+        !materialize_and_sort(context, candidates->materialized, candidates->list))
         return;
-    candidates->poured = NULL;
+    candidates->materialized = NULL;
     candidates->from = MAX(candidates->from, root->next);
     if (candidates_have_ended(candidates, context->snapshot)) return;
 

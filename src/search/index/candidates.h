@@ -11,7 +11,7 @@ struct candidates {
 
     /* The rest is private. */
     bool has_chosen;
-    struct search_iterator *term, *poured; /* the second until `list` is in order */
+    struct search_iterator *term, *materialized; /* the second until `list` is in order */
     struct id_list *list;
 };
 

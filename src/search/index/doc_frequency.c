@@ -3,7 +3,7 @@
 
 #include "base/ensure.h"
 #include "base/memory.h"
-#include "search/index/pour.h"
+#include "search/index/materialize.h"
 
 void doc_frequency_fini(struct doc_frequency *frequency)
 {
@@ -42,7 +42,7 @@ static bool knows_count(const struct iterator_context *context, const struct que
 static bool count_term(struct doc_frequency *frequency, struct iterator_context *context,
                        const struct query_node *node, const struct postings *postings)
 {
-    struct pour_progress *progress = &context->pour;
+    struct materialize_progress *progress = &context->materialize;
     if (!progress->has_begun) {
         if (knows_count(context, node, postings, &frequency->term_count)) return true;
         postings_cursor_reuse(&progress->cursor, postings);
@@ -53,7 +53,7 @@ static bool count_term(struct doc_frequency *frequency, struct iterator_context 
     struct id_batch batch = { .offsets = offsets };
     do {
         progress->has_begun =
-            pour_read_block(context, &progress->cursor, node, NULL, &progress->from, &batch);
+            materialize_read_block(context, &progress->cursor, node, NULL, &progress->from, &batch);
         frequency->term_count += count_seen(context, batch);
     } while (progress->has_begun && context_spend(context, 0));
     if (progress->has_begun) return false;
@@ -83,8 +83,8 @@ static bool fill(struct doc_frequency *frequency, struct iterator_context *conte
     if (frequency->term_at == 0 && !id_list_prepare(frequency->list, context->reader.work))
         return false;
     while (frequency->term_at < group.count) {
-        if (!pour_postings(context, group.lists[frequency->term_at], group.node, group.fields,
-                           frequency->list))
+        if (!materialize_postings(context, group.lists[frequency->term_at], group.node,
+                                  group.fields, frequency->list))
             return false;
         frequency->term_at++;
         if (!context_spend(context, 1)) return false;
@@ -116,7 +116,7 @@ static void begin(struct doc_frequency *frequency, struct iterator_context *cont
     *frequency = (struct doc_frequency){ .has_begun = true };
     if (occurrence_count > UNITED_OCCURRENCES_MAX || (group.count == 1 && group.fields == NULL))
         return;
-    struct id_bounds bounds = pour_bounds(context, occurrence_count, 0);
+    struct id_bounds bounds = materialize_bounds(context, occurrence_count, 0);
     frequency->list = memory_alloc(sizeof(*frequency->list) + id_list_room_size(bounds));
     id_list_init(frequency->list, bounds, frequency->list + 1);
 }

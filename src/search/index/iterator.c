@@ -4,14 +4,14 @@
 
 #include "base/ensure.h"
 #include "base/heap_array.h"
+#include "search/index/materialize.h"
 #include "search/index/phrase.h"
-#include "search/index/pour.h"
 #include "search/index/proximity.h"
 #include "search/index/scoring.h"
 #include "search/index/term_iterator.h"
 #include <math.h>
 
-/* So many terms, as of a word and its stem, are asked faster than they are poured. */
+/* So many terms, as of a word and its stem, are asked faster than they are materialized. */
 #define FEW_TERMS_MAX 16
 
 static void hit_all(struct batch_question *question)
@@ -173,8 +173,8 @@ static bool ask_list(struct iterator_context *context, struct search_iterator *i
 }
 
 /* Whether a range or an OR costs less as a list, if it is asked for so many ids. */
-static bool should_pour(const struct iterator_context *context,
-                        const struct search_iterator *iterator, uint64_t demand)
+static bool should_materialize(const struct iterator_context *context,
+                               const struct search_iterator *iterator, uint64_t demand)
 {
     uint64_t estimate = iterator->estimate;
     if (iterator->kind == ITERATOR_OR) {
@@ -182,7 +182,7 @@ static bool should_pour(const struct iterator_context *context,
         return count > FEW_TERMS_MAX && estimate / 16 / count <= demand;
     }
     ensure(iterator->node != NULL);
-    /* An item of a column costs as much as an id that is poured, and a record as 16. */
+    /* An item of a column costs as much as an id that is materialized, and a record as 16. */
     if (iterator->node->kind == QUERY_RADIUS) return estimate / 2 <= demand;
     bool has_column = doc_columns_find(&context->index->docs.columns, iterator->node->field) != 0;
     return (has_column ? 2 * estimate : estimate / 16) <= demand;
@@ -192,11 +192,11 @@ static bool should_pour(const struct iterator_context *context,
 static bool turn_into_list_if_cheaper(struct iterator_context *context,
                                       struct search_iterator *iterator, uint64_t demand)
 {
-    if (!iterator->has_chosen && should_pour(context, iterator, demand))
-        iterator->list = pour_create_list_within_budget(context, iterator->estimate);
+    if (!iterator->has_chosen && should_materialize(context, iterator, demand))
+        iterator->list = materialize_create_list_within_budget(context, iterator->estimate);
     iterator->has_chosen = true;
     if (iterator->list == NULL) return true;
-    if (!pour_and_sort(context, iterator, iterator->list)) return false;
+    if (!materialize_and_sort(context, iterator, iterator->list)) return false;
     iterator->kind = ITERATOR_LIST;
     return true;
 }
@@ -338,11 +338,11 @@ bool iterator_ask(struct iterator_context *context, struct search_iterator *iter
         question->hit_count = question->at = question->pending_at = question->pending_end = 0;
         question->place = 0;
         question->is_asking = false;
-        bool is_implied = iterator->is_lead && iterator->pours_exactly;
+        bool is_implied = iterator->is_lead && iterator->is_exactly_listable;
         if (is_implied) hit_all(question);
         if (is_implied || iterator->next > last) return true;
         bool may_turn = iterator->kind == ITERATOR_RANGE ||
-                        (iterator->kind == ITERATOR_OR && iterator->pours_exactly);
+                        (iterator->kind == ITERATOR_OR && iterator->is_exactly_listable);
         if (may_turn && !turn_into_list_if_cheaper(context, iterator, question->demand))
             return false;
         if (iterator->is_scored) scoring_begin(context->scoring, question);

@@ -31,8 +31,9 @@ struct search_iterator {
     bool is_planned; /* it has all its children */
     bool is_scored;  /* its answers have shares. Otherwise each match has `share` */
     bool is_lead;    /* it has proposed the ids that are asked for */
-    /* Its matches can be poured into a list (pour.h): exactly those, or those and others. */
-    bool pours_exactly, pours;
+    /* Its matches can be materialized as a list (materialize.h): exactly those, or those and
+     * others. */
+    bool is_exactly_listable, is_listable;
     bool has_chosen;   /* whether it turns into a list */
     uint64_t next;     /* no id below this matches, of those not yet asked for */
     uint64_t estimate; /* at least the number of its matches */
@@ -55,8 +56,8 @@ struct search_iterator {
             struct search_iterator **children;
             uint32_t count, capacity;
             uint32_t first; /* the child that an AND asks first */
-            uint32_t poured_count;
-            uint32_t leaf_count; /* of the terms and ranges below an OR that pours exactly */
+            uint32_t materialized_count;
+            uint32_t leaf_count; /* of the terms and ranges below an OR that is exactly listable */
             uint32_t at;         /* the child that an open question about one id has reached */
             uint32_t first_word; /* where the open child's terms begin among the plan's words */
             uint64_t position;   /* the first one of a phrase */
@@ -66,10 +67,11 @@ struct search_iterator {
             struct search_iterator *open_child;
             union {
                 struct search_iterator *proximity; /* of an AND that is being planned, or NULL */
-                struct search_iterator *pourables; /* of such an OR: the OR of those children */
-                struct proximity_window *window;   /* of an ITERATOR_PROXIMITY */
-                struct stop_word_count *stops;     /* of one of its operands, or NULL */
-                bool has_stem;                     /* of a word: its stem's terms are added */
+                struct search_iterator
+                    *listable_children;          /* of such an OR: the OR of those children */
+                struct proximity_window *window; /* of an ITERATOR_PROXIMITY */
+                struct stop_word_count *stops;   /* of one of its operands, or NULL */
+                bool has_stem;                   /* of a word: its stem's terms are added */
                 struct {
                     bool lacks_word;
                     unsigned field;      /* of its first word */
@@ -103,8 +105,8 @@ struct batch_question {
     struct batch_question *inner; /* for its children; NULL until one is asked */
 };
 
-/* How far a term or a range has been poured. */
-struct pour_progress {
+/* How far a term or a range has been materialized. */
+struct materialize_progress {
     bool has_begun;
     struct postings_cursor cursor;
     struct posting from;
@@ -114,13 +116,13 @@ struct pour_progress {
 
 /* What the iterators of one query share. */
 struct iterator_context {
-    const struct search_index *index;    /* borrowed */
-    const struct doc_snapshot *snapshot; /* borrowed */
-    struct postings_reader reader;       /* its arena owns the iterators and the questions */
-    size_t list_bytes_left;              /* for the lists of ranges and wide ORs */
-    struct query_probe *probe;           /* borrowed; NULL unless the query is profiled */
-    struct scoring *scoring;             /* borrowed; NULL unless the iterators are scored */
-    struct pour_progress pour;           /* one is poured at a time */
+    const struct search_index *index;        /* borrowed */
+    const struct doc_snapshot *snapshot;     /* borrowed */
+    struct postings_reader reader;           /* its arena owns the iterators and the questions */
+    size_t list_bytes_left;                  /* for the lists of ranges and wide ORs */
+    struct query_probe *probe;               /* borrowed; NULL unless the query is profiled */
+    struct scoring *scoring;                 /* borrowed; NULL unless the iterators are scored */
+    struct materialize_progress materialize; /* one is materialized at a time */
 };
 
 static inline void *context_alloc(struct iterator_context *context, size_t size)

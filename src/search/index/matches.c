@@ -279,7 +279,7 @@ static void take_answer(struct search_matches *matches, int64_t *work)
     if (batch->ids.count == 0) return;
     if (matches->scores_all)
         scoring_total(&matches->plan.context, &matches->scoring.formula, batch->ids, batch->scores);
-    if (matches->sift != NULL) matches->sift(matches->sift_context, batch, work);
+    if (matches->prefilter != NULL) matches->prefilter(matches->prefilter_context, batch, work);
 }
 
 /* The batch is that of the candidates until the question has its answer. */

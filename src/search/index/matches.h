@@ -33,8 +33,8 @@ struct search_matches {
     bool scores_all;
     /* Without KNN, the caller may set these. It then sees each batch first, and keeps only the
      * matches that it still needs one by one. */
-    void (*sift)(void *context, struct match_batch *batch, int64_t *work);
-    void *sift_context;
+    void (*prefilter)(void *context, struct match_batch *batch, int64_t *work);
+    void *prefilter_context;
 
     /* The caller may read these. */
     struct search_index *index;

@@ -3,7 +3,7 @@
 #include "search/index/plan.h"
 
 #include "base/ensure.h"
-#include "search/index/pour.h"
+#include "search/index/materialize.h"
 #include "search/index/proximity.h"
 #include "search/index/stop_word_count.h"
 #include "search/query/term_match.h"
@@ -30,8 +30,9 @@ static struct search_iterator *create(struct search_plan *plan, enum iterator_ki
     iterator->kind = kind;
     iterator->node = node;
     /* An OR keeps these until it gets a child that lacks them. */
-    iterator->pours = iterator->pours_exactly = kind == ITERATOR_TERM || kind == ITERATOR_RANGE ||
-                                                kind == ITERATOR_LIST || kind == ITERATOR_OR;
+    iterator->is_listable = iterator->is_exactly_listable =
+        kind == ITERATOR_TERM || kind == ITERATOR_RANGE || kind == ITERATOR_LIST ||
+        kind == ITERATOR_OR;
     *plan->context.reader.work -= 3;
     return iterator;
 }
@@ -50,8 +51,8 @@ static void add_child(struct search_plan *plan, struct search_iterator *group,
     struct search_iterator **children = group->group.children;
     if (group->kind == ITERATOR_OR) {
         group->estimate += child->estimate;
-        group->pours &= child->pours;
-        group->pours_exactly &= child->pours_exactly;
+        group->is_listable &= child->is_listable;
+        group->is_exactly_listable &= child->is_exactly_listable;
         group->group.leaf_count += child->kind == ITERATOR_OR ? child->group.leaf_count : 1;
     } else {
         group->estimate = at == 0 ? child->estimate : MIN(group->estimate, child->estimate);
@@ -63,7 +64,7 @@ static void add_child(struct search_plan *plan, struct search_iterator *group,
         at = before;
     }
     children[at] = child;
-    if (group->kind == ITERATOR_AND) group->pours = children[0]->pours;
+    if (group->kind == ITERATOR_AND) group->is_listable = children[0]->is_listable;
 }
 
 /* ---- Words and tags: each is an OR of the terms that it stands for ---- */
@@ -107,7 +108,7 @@ static void score_term(struct search_plan *plan, struct word_score *word,
     struct bytes text = term_text(term_of_postings(postings));
     bool is_text = bytes_equal(text, term->node->text);
     term->is_scored = true;
-    term->pours_exactly = false;
+    term->is_exactly_listable = false;
     term->word = word;
     term->term.idf = NAN;
     if (is_text && word->has_stem) word->whole_word = postings;
@@ -180,8 +181,8 @@ static bool may_have_docs(struct search_plan *plan, const struct search_term *te
 {
     struct iterator_context *context = &plan->context;
     if (context->snapshot->sees_all || term->postings.doc_count > BATCH_MAX) return true;
-    postings_cursor_reuse(&context->pour.cursor, &term->postings);
-    struct id_batch docs = postings_docs_from(&context->pour.cursor, 1, &context->reader);
+    postings_cursor_reuse(&context->materialize.cursor, &term->postings);
+    struct id_batch docs = postings_docs_from(&context->materialize.cursor, 1, &context->reader);
     bool has_more = docs.count < term->postings.doc_count;
     docs.count = batch_seek(context->reader.loops, docs, context->snapshot->last_id + 1);
     uint8_t places[BATCH_MAX];
@@ -307,7 +308,7 @@ static enum plan_state add_phrase_words(struct search_plan *plan, struct search_
         if (*plan->context.reader.work <= 0) return PLAN_MORE;
     }
     if (phrase->group.phrase.lacks_word) phrase->group.count = 0;
-    phrase->pours = true;
+    phrase->is_listable = true;
     return PLAN_DONE;
 }
 
@@ -491,7 +492,7 @@ static void make_scored(struct search_plan *plan, struct search_iterator *iterat
     iterator->is_scored =
         is_word || is_group || (node->kind == QUERY_ALL && !plan->request->has_knn);
     if (!iterator->is_scored) return;
-    iterator->pours_exactly = false;
+    iterator->is_exactly_listable = false;
     if (is_word) iterator->word = create_word_score(plan, node);
     if (node->kind == QUERY_OPTIONAL) iterator->kind = ITERATOR_OPTIONAL;
     if (node->kind == QUERY_PHRASE) iterator->kind = ITERATOR_AND;
@@ -523,7 +524,7 @@ static struct search_iterator *begin_node(struct search_plan *plan, const struct
         iterator->estimate = doc_count(plan) + 1;
         iterator->vectors = find_vector_scan(plan, &node->vector);
     } else if (node->kind == QUERY_NONE) {
-        iterator->pours = iterator->pours_exactly = true;
+        iterator->is_listable = iterator->is_exactly_listable = true;
     } else {
         iterator->is_planned = false;
         iterator->group.next_node = node->first_child;
@@ -549,22 +550,22 @@ static void end_proximity(struct search_plan *plan, struct search_iterator *all,
     if (--plan->open_proximity_count == 0) plan->words.group.count = 0;
 }
 
-/* The children of an OR that can be poured together get an OR of their own. */
+/* The children of an OR that can be materialized together get an OR of their own. */
 static void add_operand(struct search_plan *plan, struct search_iterator *group,
                         struct search_iterator *child)
 {
-    if (group->kind == ITERATOR_OR && !group->is_scored && child->pours_exactly) {
-        if (group->group.pourables == NULL)
-            group->group.pourables = create(plan, ITERATOR_OR, group->node);
-        group = group->group.pourables;
+    if (group->kind == ITERATOR_OR && !group->is_scored && child->is_exactly_listable) {
+        if (group->group.listable_children == NULL)
+            group->group.listable_children = create(plan, ITERATOR_OR, group->node);
+        group = group->group.listable_children;
     }
     add_child(plan, group, child);
 }
 
 static void end_operands(struct search_plan *plan, struct search_iterator *group, bool is_negated)
 {
-    if (group->kind == ITERATOR_OR && group->group.pourables != NULL) {
-        struct search_iterator *any = group->group.pourables;
+    if (group->kind == ITERATOR_OR && group->group.listable_children != NULL) {
+        struct search_iterator *any = group->group.listable_children;
         add_child(plan, group, any->group.count == 1 ? any->group.children[0] : any);
     } else if (group->kind == ITERATOR_AND && group->group.proximity != NULL) {
         end_proximity(plan, group, is_negated);
@@ -666,8 +667,8 @@ static bool list_keys(struct search_plan *plan)
     struct iterator_context *context = &plan->context;
     if (plan->keys == NULL) {
         plan->keys = create(plan, ITERATOR_LIST, NULL);
-        plan->keys->list =
-            pour_create_list(context, pour_bounds(context, plan->request->key_count, 0));
+        plan->keys->list = materialize_create_list(
+            context, materialize_bounds(context, plan->request->key_count, 0));
     }
     struct id_list *list = plan->keys->list;
     if (!id_list_prepare(list, context->reader.work)) return false;

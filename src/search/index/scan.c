@@ -4,7 +4,7 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "search/index/matches.h"
-#include "search/index/top_sift.h"
+#include "search/index/top_prune.h"
 #include "search/moment.h"
 #include "search/words.h"
 #include <math.h>
@@ -62,12 +62,12 @@ static void size_heaps(struct search_scan *scan)
     top_rows_reserve(&scan->ranked, estimate);
 }
 
-static void sift(void *context, struct match_batch *batch, int64_t *work)
+static void prefilter(void *context, struct match_batch *batch, int64_t *work)
 {
     struct search_scan *scan = context;
     if (scan->match_count == 0) size_heaps(scan);
     scan->match_count += batch->ids.count;
-    top_sift(&scan->ranked, &scan->matches, batch, work);
+    top_prune(&scan->ranked, &scan->matches, batch, work);
 }
 
 struct search_scan *search_scan_create(struct search_index *index,
@@ -85,8 +85,8 @@ struct search_scan *search_scan_create(struct search_index *index,
     scan->ranked.is_descending = request->order != ORDER_BY_KEY && request->is_descending;
     matches_init(&scan->matches, index, request, scope);
     scan->matches.scores_all = request->order == ORDER_BY_SCORE && scan->page_size > 0;
-    if (!request->has_knn) scan->matches.sift = sift;
-    scan->matches.sift_context = scan;
+    if (!request->has_knn) scan->matches.prefilter = prefilter;
+    scan->matches.prefilter_context = scan;
     return scan;
 }
 

@@ -9,7 +9,7 @@
 #include "base/error_text.h"
 #include "base/memory.h"
 #include "search/arguments.h"
-#include "search/index/pour.h"
+#include "search/index/materialize.h"
 
 struct tag_walk {
     struct iterator_context context; /* its cursor is in the term's postings */
@@ -53,8 +53,8 @@ static bool begin_next_term(struct tag_walk *walk, int64_t *work)
     *work -= 15;
     if (run.count == 0) return false;
     walk->term = run.pairs[0].pointer;
-    postings_cursor_reuse(&walk->context.pour.cursor, &walk->term->postings);
-    walk->context.pour.from = (struct posting){ .id = 1 };
+    postings_cursor_reuse(&walk->context.materialize.cursor, &walk->term->postings);
+    walk->context.materialize.from = (struct posting){ .id = 1 };
     return true;
 }
 
@@ -65,8 +65,8 @@ static bool next_block_counts(struct tag_walk *walk, int64_t *work)
     uint32_t offsets[BATCH_ROOM];
     uint8_t places[BATCH_MAX];
     struct id_batch batch = { .offsets = offsets };
-    walk->is_in_term = pour_read_block(context, &context->pour.cursor, &walk->node, NULL,
-                                       &context->pour.from, &batch);
+    walk->is_in_term = materialize_read_block(context, &context->materialize.cursor, &walk->node,
+                                              NULL, &context->materialize.from, &batch);
     return doc_table_keep_seen(&context->index->docs, &walk->snapshot, walk->filter, batch, places,
                                work) > 0;
 }

@@ -1,5 +1,5 @@
 /* Each match gets a *merit*: its score or number, with the sign by which more is better. */
-#include "search/index/top_sift.h"
+#include "search/index/top_prune.h"
 
 #include <math.h>
 
@@ -64,8 +64,8 @@ static void keep_by_keys(const struct search_matches *matches, struct match_batc
     keep(batch, merits, places, count);
 }
 
-void top_sift(const struct top_rows *top, const struct search_matches *matches,
-              struct match_batch *batch, int64_t *work)
+void top_prune(const struct top_rows *top, const struct search_matches *matches,
+               struct match_batch *batch, int64_t *work)
 {
     const struct search_request *request = matches->request;
     const struct index_loops *loops = matches->index->loops;

@@ -1,6 +1,6 @@
-/* Pouring. A list has room for all: its ids were counted after the snapshot had begun, and what has
- * come since is left out. */
-#include "search/index/pour.h"
+/* Materializing. A list has room for all: its ids were counted after the snapshot had begun, and
+ * what has come since is left out. */
+#include "search/index/materialize.h"
 
 #include "base/ensure.h"
 #include "search/index/index_change.h"
@@ -8,13 +8,14 @@
 /* A list that takes no more than this costs about as much as its iterator, and needs no budget. */
 #define SMALL_LIST_SIZE_MAX KIB
 
-struct id_bounds pour_bounds(const struct iterator_context *context, uint64_t count, uint64_t first)
+struct id_bounds materialize_bounds(const struct iterator_context *context, uint64_t count,
+                                    uint64_t first)
 {
     first = doc_pages_next(&context->index->docs.columns.pages, first);
     return (struct id_bounds){ count, first, context->snapshot->last_id };
 }
 
-struct id_list *pour_create_list(struct iterator_context *context, struct id_bounds bounds)
+struct id_list *materialize_create_list(struct iterator_context *context, struct id_bounds bounds)
 {
     struct id_list *list = context_alloc(context, sizeof(*list) + id_list_room_size(bounds));
     id_list_init(list, bounds, list + 1);
@@ -22,15 +23,16 @@ struct id_list *pour_create_list(struct iterator_context *context, struct id_bou
 }
 
 /* A list may pass the budget, as long as some of that is left. */
-struct id_list *pour_create_list_within_budget(struct iterator_context *context, uint64_t count)
+struct id_list *materialize_create_list_within_budget(struct iterator_context *context,
+                                                      uint64_t count)
 {
-    struct id_bounds bounds = pour_bounds(context, count, 0);
+    struct id_bounds bounds = materialize_bounds(context, count, 0);
     size_t size = id_list_room_size(bounds);
     if (size > SMALL_LIST_SIZE_MAX) {
         if (context->list_bytes_left == 0) return NULL;
         context->list_bytes_left -= MIN(size, context->list_bytes_left);
     }
-    return pour_create_list(context, bounds);
+    return materialize_create_list(context, bounds);
 }
 
 /* ---- Terms ---- */
@@ -45,9 +47,9 @@ static bool is_in_fields(const struct postings_cursor *cursor, uint32_t doc_at,
     return is_found;
 }
 
-bool pour_read_block(struct iterator_context *context, struct postings_cursor *cursor,
-                     const struct query_node *node, const struct text_fields *fields,
-                     struct posting *from, struct id_batch *batch)
+bool materialize_read_block(struct iterator_context *context, struct postings_cursor *cursor,
+                            const struct query_node *node, const struct text_fields *fields,
+                            struct posting *from, struct id_batch *batch)
 {
     ensure(node != NULL);
     const struct index_loops *loops = context->reader.loops;
@@ -85,11 +87,11 @@ bool pour_read_block(struct iterator_context *context, struct postings_cursor *c
     return from->id < end_id;
 }
 
-bool pour_postings(struct iterator_context *context, const struct postings *postings,
-                   const struct query_node *node, const struct text_fields *fields,
-                   struct id_list *list)
+bool materialize_postings(struct iterator_context *context, const struct postings *postings,
+                          const struct query_node *node, const struct text_fields *fields,
+                          struct id_list *list)
 {
-    struct pour_progress *progress = &context->pour;
+    struct materialize_progress *progress = &context->materialize;
     if (!progress->has_begun) {
         postings_cursor_reuse(&progress->cursor, postings);
         progress->from = (struct posting){ .id = list->bounds.first };
@@ -97,8 +99,8 @@ bool pour_postings(struct iterator_context *context, const struct postings *post
     uint32_t offsets[BATCH_ROOM];
     struct id_batch batch = { .offsets = offsets };
     do {
-        progress->has_begun =
-            pour_read_block(context, &progress->cursor, node, fields, &progress->from, &batch);
+        progress->has_begun = materialize_read_block(context, &progress->cursor, node, fields,
+                                                     &progress->from, &batch);
         id_list_add_batch(list, batch);
     } while (progress->has_begun && context_spend(context, 0));
     return !progress->has_begun;
@@ -112,14 +114,14 @@ static bool was_seen(struct iterator_context *context, uint32_t field, struct tr
            index_saw_number(context->index, context->snapshot, field, pair, context->reader.work);
 }
 
-static bool pour_range(struct iterator_context *context, const struct query_node *node,
-                       struct id_list *list)
+static bool materialize_range(struct iterator_context *context, const struct query_node *node,
+                              struct id_list *list)
 {
     const struct pair_tree *numbers = &context->index->fields[node->field].numbers;
     struct tree_pair end = index_number_pair(node->max, INDEX_ID_MAX);
     bool has_versions = index_has_versions(context->index, node->field);
     for (;;) {
-        struct pair_run run = pair_tree_after(numbers, NULL, context->pour.last);
+        struct pair_run run = pair_tree_after(numbers, NULL, context->materialize.last);
         /* The compiler can keep a copy in registers, whatever is written to the list's room. */
         struct id_list copy = *list;
         size_t i = 0;
@@ -131,17 +133,17 @@ static bool pour_range(struct iterator_context *context, const struct query_node
         list->count = copy.count;
         bool has_work = context_spend(context, 15 + (int64_t)i / 4);
         if (i == 0 || i < run.count) return true;
-        context->pour.last = run.pairs[i - 1];
+        context->materialize.last = run.pairs[i - 1];
         if (!has_work) return false;
     }
 }
 
 /* The areas of a circle also have points that lie outside it. */
-static bool pour_circle(struct iterator_context *context, const struct query_node *node,
-                        struct id_list *list)
+static bool materialize_circle(struct iterator_context *context, const struct query_node *node,
+                               struct id_list *list)
 {
     const struct pair_tree *numbers = &context->index->fields[node->field].numbers;
-    struct pour_progress *progress = &context->pour;
+    struct materialize_progress *progress = &context->materialize;
     do {
         struct geo_area area = node->circle->areas[progress->area];
         if (progress->last.key == 0) progress->last.key = numeric_key_of_real(area.min);
@@ -161,26 +163,27 @@ static bool pour_circle(struct iterator_context *context, const struct query_nod
     return false;
 }
 
-static bool pour_numbers(struct iterator_context *context, const struct query_node *node,
-                         struct id_list *list)
+static bool materialize_numbers(struct iterator_context *context, const struct query_node *node,
+                                struct id_list *list)
 {
     ensure(node != NULL);
-    struct pour_progress *progress = &context->pour;
+    struct materialize_progress *progress = &context->materialize;
     bool is_circle = node->kind == QUERY_RADIUS;
     if (!progress->has_begun) {
         progress->last = is_circle ? (struct tree_pair){ 0 } : index_number_pair(node->min, 0);
         progress->area = 0;
     }
-    progress->has_begun = !(is_circle ? pour_circle : pour_range)(context, node, list);
+    progress->has_begun =
+        !(is_circle ? materialize_circle : materialize_range)(context, node, list);
     return !progress->has_begun;
 }
 
 /* ---- Any iterator ---- */
 
-static bool pour_list(struct iterator_context *context, const struct id_list *source,
-                      struct id_list *list)
+static bool materialize_list(struct iterator_context *context, const struct id_list *source,
+                             struct id_list *list)
 {
-    struct pour_progress *progress = &context->pour;
+    struct materialize_progress *progress = &context->materialize;
     if (!progress->has_begun) progress->from.id = 0;
     uint32_t offsets[BATCH_ROOM];
     struct id_batch batch = { .offsets = offsets };
@@ -193,40 +196,43 @@ static bool pour_list(struct iterator_context *context, const struct id_list *so
     return !progress->has_begun;
 }
 
-static bool pour(struct iterator_context *context, struct search_iterator *iterator,
-                 struct id_list *list)
+static bool materialize(struct iterator_context *context, struct search_iterator *iterator,
+                        struct id_list *list)
 {
-    ensure(iterator->pours);
+    ensure(iterator->is_listable);
     if (iterator->node != NULL) probe_enter(context->probe, STAGE_MATCHING, iterator->node);
     switch (iterator->kind) {
     case ITERATOR_NONE: return true;
     case ITERATOR_TERM:
-        return pour_postings(context, iterator->term.cursor.postings, iterator->node,
-                             iterator->term.takes_all_fields ? NULL : iterator->term.fields, list);
-    case ITERATOR_RANGE: return pour_numbers(context, iterator->node, list);
-    case ITERATOR_LIST: return pour_list(context, iterator->list, list);
+        return materialize_postings(context, iterator->term.cursor.postings, iterator->node,
+                                    iterator->term.takes_all_fields ? NULL : iterator->term.fields,
+                                    list);
+    case ITERATOR_RANGE: return materialize_numbers(context, iterator->node, list);
+    case ITERATOR_LIST: return materialize_list(context, iterator->list, list);
     case ITERATOR_PHRASE:
-        return pour(context, iterator->group.children[iterator->group.phrase.rare_at[0]], list);
-    case ITERATOR_AND: return pour(context, iterator->group.children[0], list);
+        return materialize(context, iterator->group.children[iterator->group.phrase.rare_at[0]],
+                           list);
+    case ITERATOR_AND: return materialize(context, iterator->group.children[0], list);
     case ITERATOR_OR: break;
     default: ensure_unreachable();
     }
-    while (iterator->group.poured_count < iterator->group.count) {
-        if (!pour(context, iterator->group.children[iterator->group.poured_count], list))
+    while (iterator->group.materialized_count < iterator->group.count) {
+        if (!materialize(context, iterator->group.children[iterator->group.materialized_count],
+                         list))
             return false;
-        iterator->group.poured_count++;
+        iterator->group.materialized_count++;
         if (!context_spend(context, 1)) return false;
     }
-    iterator->group.poured_count = 0;
+    iterator->group.materialized_count = 0;
     return true;
 }
 
-bool pour_and_sort(struct iterator_context *context, struct search_iterator *iterator,
-                   struct id_list *list)
+bool materialize_and_sort(struct iterator_context *context, struct search_iterator *iterator,
+                          struct id_list *list)
 {
     if (!list->is_filled) {
         list->is_filled =
-            id_list_prepare(list, context->reader.work) && pour(context, iterator, list);
+            id_list_prepare(list, context->reader.work) && materialize(context, iterator, list);
         if (!list->is_filled) return false;
     }
     return id_list_sort(list, context->reader.work);
