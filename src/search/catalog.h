@@ -99,6 +99,7 @@ struct key_explanation {
     enum key_status status;
     const struct search_document
         *document;             /* KEY_INDEXED; borrowed until the catalog works again */
+    size_t ready_field_count;  /* KEY_INDEXED: FT.ALTER is still filling the later fields */
     const char *type_name;     /* KEY_OTHER_TYPE */
     struct search_error error; /* KEY_FILTER_FAILED */
     bool is_paused;            /* KEY_NOT_YET_INDEXED: the backfill is */

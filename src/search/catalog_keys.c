@@ -41,6 +41,9 @@ void catalog_explain_key(struct catalog_entry *entry, const struct key *key, tim
 {
     *explanation = (struct key_explanation){ .document = &entry->catalog->document,
                                              .is_paused = backfill_is_paused(entry) };
+    bool is_altering = entry->backfill != NULL && entry->ready_field_count > 0;
+    explanation->ready_field_count =
+        is_altering ? entry->ready_field_count : entry->definition->field_count;
     explanation->status = status_of(entry, key, wall_ms, explanation);
 }
 

@@ -48,8 +48,9 @@ static const char *state_of_field(const struct search_field *field,
 }
 
 static void reply_fields(struct call *call, const struct search_definition *definition,
-                         const struct search_document *document)
+                         const struct key_explanation *explanation)
 {
+    const struct search_document *document = explanation->document;
     reply_map(call, definition->field_count);
     size_t end = 0, misfit = 0;
     for (size_t i = 0; i < definition->field_count; i++) {
@@ -59,6 +60,8 @@ static void reply_fields(struct call *call, const struct search_definition *defi
         reply_bytes(call, field->name);
         if (misfit < document->misfit_count && document->misfits[misfit].field == i)
             resp_bulk_format(call->writer, "left out: %s", document->misfits[misfit++].reason.text);
+        else if (start < end && i >= explanation->ready_field_count)
+            reply_text(call, answers[KEY_NOT_YET_INDEXED].status);
         else
             reply_text(call, state_of_field(field, start < end ? &document->values[start] : NULL,
                                             end - start));
@@ -88,7 +91,7 @@ void ft_explain_key(struct call *call)
     reply_reason(call, catalog_definition(entry), &explanation);
     reply_text(call, "fields");
     if (explanation.status == KEY_INDEXED)
-        reply_fields(call, catalog_definition(entry), explanation.document);
+        reply_fields(call, catalog_definition(entry), &explanation);
     else
         reply_map(call, 0);
 }

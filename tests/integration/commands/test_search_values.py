@@ -171,6 +171,17 @@ class ExplainKey(eirtest.TestCase):
             "FT.EXPLAINKEY i k:1", "EXEC")])[-1]
         self.assertEqual([replies[1][1], replies[3][1]], [b"not yet indexed", b"indexed"])
 
+    def test_a_new_field_is_not_indexed_until_it_is_filled(self):
+        client = self.start_server().client()
+        client.pipeline([("HSET", "k:%d" % i, "t", "x", "u", "y") for i in range(1000)])
+        client.pipeline(["FT.CREATE i SCHEMA t TEXT".split(), "FT.SEARCH i x".split()])
+        replies = client.pipeline([each.split() for each in (
+            "MULTI", "FT.ALTER i SCHEMA ADD u TEXT v TAG", "FT.EXPLAINKEY i k:1", "EXEC")])[-1]
+        self.assertEqual(replies[1][5],
+                         [b"t", b"indexed", b"u", b"not yet indexed", b"v", b"missing"])
+        self.assertEqual(client.call("FT.SEARCH", "i", "@u:y", "LIMIT", 0, 0), [1000])
+        self.assertEqual(explain(client, "k:1")[2][b"u"], b"indexed")
+
     def test_each_field_has_its_state(self):
         client = self.start_server().client(protocol=3)
         client.call(*"FT.CREATE i SCHEMA a TEXT b NUMERIC c TAG d GEO e TAG f TAG NOINDEX SORTABLE"
