@@ -39,6 +39,15 @@ void graph_choose(const struct vector_graph *graph, const near_node *candidates,
     }
 }
 
+/* Fills a short list with the nearest of the other candidates (the paper's keepPrunedConnections).
+ * One link may have displaced them all: the only one into a distant cluster, which a descent can
+ * miss, or that to a hub, such as a vector of zeros, which has room for links to few of them. */
+static void keep_pruned(struct link_choice *choice, uint32_t node, size_t count_min)
+{
+    if (choice->count < count_min && !links_have(choice->links, choice->count, node))
+        choice->links[choice->count++] = node;
+}
+
 static void link_back(struct vector_graph *graph, uint32_t from, uint32_t to, unsigned level,
                       int64_t *work)
 {
@@ -59,6 +68,9 @@ static void link_back(struct vector_graph *graph, uint32_t from, uint32_t to, un
         memset(links, 0xff, max * sizeof(*links));
         struct link_choice choice = { .links = links, .max = max, .keeps_long_links = level == 0 };
         graph_choose(graph, candidates, count + 1, &choice, work);
+        /* The room that is left spares the next few links this work. */
+        for (size_t i = 0; i <= count; i++)
+            keep_pruned(&choice, near_number(candidates[i]), max - max / 4);
     }
 }
 
@@ -126,13 +138,9 @@ static void choose_from_beam(struct vector_graph *graph, int64_t *work)
         near_node near = near_make(near_distance(search->beam[i]), node);
         graph_choose(graph, &near, 1, &choice, work);
     }
-    size_t count = choice.count;
-    /* The first nodes of a distant cluster would each choose one neighbour, which a descent can
-     * miss. So upper levels fill their lists (the paper's keepPrunedConnections). */
-    for (size_t i = 0; search->level > 0 && i < search->count && count < graph->m; i++) {
+    for (size_t i = 0; i < search->count && choice.count < graph->m; i++) {
         uint32_t node = node_resolve(graph, near_number(search->beam[i]));
-        if (node != NODE_NONE && node != graph->linking.node && !links_have(chosen, count, node))
-            chosen[count++] = node;
+        if (node != NODE_NONE && node != graph->linking.node) keep_pruned(&choice, node, graph->m);
     }
 }
 

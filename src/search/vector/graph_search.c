@@ -370,9 +370,10 @@ size_t graph_search_take(struct graph_search *search, struct graph_hit *hits, in
 {
     const struct vector_graph *graph = search->graph;
     if (search->version != graph->version) return 0;
-    /* Nothing has steered a search whose distances are all equal, as beyond the range of floats. */
-    if (search->count > 1 &&
-        near_distance(search->beam[0]) == near_distance(search->beam[search->count - 1]))
+    /* Beyond the range of floats, distances are infinite or all equal, and have steered nothing. */
+    float least = search->count > 0 ? near_distance(search->beam[0]) : 0;
+    if (isinf(least) ||
+        (search->count > 1 && least == near_distance(search->beam[search->count - 1])))
         return 0;
     refine_beam(search, work);
     size_t count = 0;

@@ -22,11 +22,11 @@ class Defaults(eirtest.TestCase):
     def draw(self, dimension):
         return [self.chance.gauss(0, 1) for _ in range(dimension)]
 
-    def load(self, vectors, fields):
+    def load(self, vectors, fields, metric="L2"):
         """Each field has a name and its further options."""
         schema = [word for name, options in fields.items() for word in (
             "v", "AS", name, "VECTOR", "HNSW", 6 + len(options), "TYPE", "FLOAT32",
-            "DIM", len(vectors[0]), "DISTANCE_METRIC", "L2", *options)]
+            "DIM", len(vectors[0]), "DISTANCE_METRIC", metric, *options)]
         self.client.call("FT.CREATE", "i", "SCHEMA", "n", "NUMERIC", *schema)
         self.client.pipeline([("HSET", i, "n", i % 2, "v", packed(vector))
                               for i, vector in enumerate(vectors)])
@@ -64,6 +64,31 @@ class Defaults(eirtest.TestCase):
              "FILTER", 3, "*", "POLICY", "BATCHES") for query in queries])]
             for method in ("", "KNN 4 K 10 EF_RUNTIME 10"))
         self.assertEqual(usual, plain)
+
+    def test_a_vector_that_is_near_to_all_cuts_none_off(self):
+        for metric, hub in ("L2", [0] * 100), ("IP", [10] + [0] * 99):
+            self.client.call("FLUSHALL")
+            drawn = [[3, *self.draw(99)] for _ in range(3000)]
+            stored = [hub, *([x / math.hypot(*one) for x in one] for one in drawn)]
+            self.load(stored, {"plain": ()}, metric)
+            found = self.search("*=>[KNN 2 @plain $q EF_RUNTIME 200 HYBRID_POLICY BATCHES]",
+                                stored[1::15], 2)
+            self.assertEqual([i for i, keys in enumerate(found) if keys != {0, 1 + 15 * i}], [],
+                             metric)
+
+    def test_doubles_whose_products_exceed_floats_are_scanned(self):
+        stored = [[1e20 * x for x in self.draw(8)] for _ in range(3000)]
+        self.client.call(*"FT.CREATE i SCHEMA v VECTOR HNSW 6 TYPE FLOAT64 DIM 8 "
+                         "DISTANCE_METRIC IP".split())
+        self.client.pipeline([("HSET", i, "v", struct.pack("<8d", *vector))
+                              for i, vector in enumerate(stored)])
+        wait_built([self.server])
+        for query in stored[::300]:
+            graph, scan = (self.client.call(
+                "FT.SEARCH", "i", "*=>[KNN 10 @v $q HYBRID_POLICY %s]" % policy, "NOCONTENT",
+                "DIALECT", 2, "PARAMS", 2, "q", struct.pack("<8d", *query))
+                for policy in ("BATCHES", "ADHOC_BF"))
+            self.assertEqual(graph, scan)
 
     def test_a_stored_vector_finds_its_group_within_a_radius(self):
         stored = [[mean + self.chance.gauss(0, 0.05) for mean in center]
