@@ -202,7 +202,8 @@ class Admission(unittest.TestCase):
             started.acquire()
             left.append(len(samples))
         self.assertEqual(left[:-1], [len(busy + idle)] * admission.TESTS_MIN)
-        self.assertLess(left[-1], len(idle), "the last test started on a busy machine")
+        self.assertLess(left[-1], len(idle) - 1, "one idle sample does not end a busy time")
+        self.assertGreater(left[-1], len(idle) // 2, "the last test waited on an idle machine")
 
     def test_the_thread_that_counts_is_runnable(self):
         program = "from testlib import admission; print(admission.runnable_count())"
