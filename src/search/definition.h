@@ -98,6 +98,7 @@ struct search_definition {
     struct json_path *score_path;     /* owned; NULL unless that is a path, in an index on JSON */
     struct bytes language_field;      /* these two are like those of the score */
     struct json_path *language_path;
+    uint64_t digest; /* of its arguments; shards compare it with each query */
 
     /* These are private. */
     uint16_t *by_name; /* the indexes of the fields, in the order of their names */

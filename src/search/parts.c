@@ -4,7 +4,6 @@
  * part comes from another node, so nothing in it is believed before it is checked. */
 #include "search/parts.h"
 
-#include "base/digest.h"
 #include "base/ensure.h"
 #include "base/memory.h"
 #include <math.h>
@@ -13,15 +12,6 @@
 #define NUMBER_SIZE ((size_t)8)
 /* Added to a part's kind, if the times of clauses follow its profile. */
 #define KIND_HAS_CLAUSES 256u
-
-uint64_t part_digest(const struct search_definition *definition)
-{
-    size_t count;
-    const struct bytes *arguments = search_definition_arguments(definition, &count);
-    uint64_t digest = 0;
-    for (size_t i = 0; i < count; i++) digest = crc64(digest + arguments[i].size, arguments[i]);
-    return digest;
-}
 
 struct part_page part_widen(struct search_request *request)
 {

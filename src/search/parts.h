@@ -60,7 +60,6 @@ struct query_part {
 
 /* ---- At a shard ---- */
 
-uint64_t part_digest(const struct search_definition *definition);
 /* Returns the client's page, and makes the request ask for each row that may be on it. */
 struct part_page part_widen(struct search_request *request);
 /* Appends all but the rows and their bodies. */

@@ -5,6 +5,7 @@
  * then, and two definitions that mean the same get the same words. */
 #include "search/schema.h"
 
+#include "base/digest.h"
 #include "base/memory.h"
 #include "base/number.h"
 #include "types/json/path.h"
@@ -583,8 +584,10 @@ void schema_write(const struct search_definition *from, struct search_definition
     into->arguments = (void *)buffer_take(&writer.words, &size);
     into->argument_count = size / sizeof(*into->arguments);
     const char *text = into->texts;
+    into->digest = 0;
     for (size_t i = 0; i < into->argument_count; i++) {
         into->arguments[i].data = text;
         text += into->arguments[i].size;
+        into->digest = crc64(into->digest + into->arguments[i].size, into->arguments[i]);
     }
 }

@@ -262,7 +262,7 @@ static bool reply_result(const struct call *call, struct call *inner, struct sha
     struct buffer moves = { 0 }, record = { 0 };
     write_moves(inner, part, &moves);
     struct query_part head = { .kind = part->only_counts ? PART_STATISTICS : query_part_kind(inner),
-                               .digest = part_digest(catalog_definition(entry)),
+                               .digest = catalog_definition(entry)->digest,
                                .moves = buffer_bytes(&moves),
                                .profile = part->profile,
                                .page = part->page };
