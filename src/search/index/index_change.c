@@ -11,6 +11,11 @@
 #define ENTRIES_MAX TAG_VALUE_SIZE_MAX
 static_assert(CHANGED_NUMBERS_MAX <= ENTRIES_MAX, "a field's numbers are entries");
 
+/* A tag that comes or goes has a block packed anew, which costs as much as appending so many
+ * occurrences. A new document costs as much as so many such tags, besides its occurrences. */
+#define OCCURRENCES_PER_TAG 6
+#define TAGS_PER_DOCUMENT   6
+
 struct entries {
     struct tree_pair items[ENTRIES_MAX];
     size_t count;
@@ -160,6 +165,33 @@ void index_free_version(struct search_index *index, struct search_doc *version, 
     }
     doc_table_free_version(docs, version);
     *work -= 20;
+}
+
+static size_t count_lacking(const struct tag_ordinals *from, const struct tag_ordinals *in)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < from->count; i++) {
+        size_t at = 0;
+        while (at < in->count && in->items[at] != from->items[i]) at++;
+        count += at == in->count;
+    }
+    return count;
+}
+
+bool index_change_is_cheap(const struct search_index *index, const struct search_doc *old,
+                           const struct doc_facts *facts)
+{
+    struct field_change change = { index };
+    struct doc_numbers rests[] = { doc_numbers_of(old), facts->numbers }, own[2];
+    size_t count = 0;
+    while (next_difference(&change, rests, own)) {
+        if (doc_columns_tags(&index->docs.columns, change.field) == NULL) continue;
+        struct tag_ordinals before, after;
+        doc_columns_read_ordinals(own[0], change.field, &before);
+        doc_columns_read_ordinals(own[1], change.field, &after);
+        count += count_lacking(&before, &after) + count_lacking(&after, &before);
+    }
+    return count <= TAGS_PER_DOCUMENT + doc_record_count(old) / OCCURRENCES_PER_TAG;
 }
 
 void index_change(struct search_index *index, struct search_doc *old, struct doc_facts *facts,

@@ -12,6 +12,9 @@
 /* A field with more numbers does not change in place, which takes one step. */
 #define CHANGED_NUMBERS_MAX 64
 
+/* False if so many tags differ that indexing the document anew takes less time. */
+bool index_change_is_cheap(const struct search_index *index, const struct search_doc *old,
+                           const struct doc_facts *facts);
 /* The facts have the digest and the slot of `old`, and need no size and no count of records. This
  * adopts their references to tag values. */
 void index_change(struct search_index *index, struct search_doc *old, struct doc_facts *facts,

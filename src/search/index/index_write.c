@@ -423,7 +423,7 @@ void search_index_put(struct search_index *index, struct bytes key, uint32_t slo
     *work -= 30 + (int64_t)key.size / 16;
     struct search_doc *old = doc_table_find(&index->docs, facts->hash, key);
     if (old != NULL && old->digest == facts->digest && old->slot == slot &&
-        doc_table_is_live(&index->docs, old)) {
+        doc_table_is_live(&index->docs, old) && index_change_is_cheap(index, old, facts)) {
         index_change(index, old, facts, work);
         buffer_trim(&index->next_numbers, SCRATCH_MAX);
         return;

@@ -174,6 +174,21 @@ TEST(numbers_and_tags_change_in_place_and_an_open_scan_sees_the_old_ones)
     ck_assert_uint_lt(stats().bytes, bytes * 11 / 10);
 }
 
+TEST(many_new_tags_make_a_new_document_unless_its_text_is_long)
+{
+    static const char *const tags[] = { "a,b,c,d,e,f,g,h", "h,i,j,k,l,m,n,o" };
+    for (int i = 0; i < 200; i++) buffer_printf(&text, "w%d ", i);
+    for (size_t i = 0; i < COUNT_OF(tags); i++) {
+        struct search_value values[] = { { TEXT_FIELD, { 0 }, buffer_bytes(&text) },
+                                         { TAG_FIELD, { 0 }, bytes_text(tags[i]) } };
+        put_values(1, values, COUNT_OF(values));
+        put_counter(2, tags[i], 1);
+        ck_assert_uint_eq(stats().max_id, 2 + i);
+    }
+    ck_assert_int_eq(count("@g:{a}"), 0);
+    ck_assert_int_eq(count("@g:{h} @g:{o}"), 2);
+}
+
 TEST(a_value_that_moves_to_another_field_is_a_change)
 {
     put_values(1, &(struct search_value){ TEXT_FIELD, { 0 }, BYTES("x") }, 1);
