@@ -135,7 +135,7 @@ static bool load_tags(struct row_source *source, const struct pipeline_load *loa
     char room[TAG_VALUE_SIZE_MAX];
     size_t count = pieces->count;
     for (size_t i = 0; i < count; i++) values[i].text = pieces->items[i];
-    if (count > 1 && !index->definition->is_json) {
+    if (count > 1 && !pieces->is_list) {
         values[0].text =
             tag_pieces_join(pieces, index->definition->fields[load->index].separator, room);
         count = 1;

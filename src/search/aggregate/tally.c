@@ -15,9 +15,9 @@ struct tag_tally {
     const struct search_matches *matches; /* borrowed */
     const struct tag_values *values;      /* borrowed */
     uint32_t field;
-    /* A row with several pieces joins the same groups as one row for each piece would. In a hash
-     * that is not so for a blank piece, which split() leaves out. */
-    bool counts_pieces, skips_blanks;
+    /* A list, or a text that split() cuts, joins the same groups as one row for each piece would.
+     * That is not so for a blank piece, which split() leaves out. */
+    bool counts_elements, counts_split;
     bool has_chosen, has_all;
     bool has_left_rows; /* which may add to any group */
     uint64_t match_count;
@@ -45,14 +45,11 @@ static ptrdiff_t find_field(const struct aggregate_pipeline *pipeline,
     return field;
 }
 
-static bool groups_by_pieces(const struct aggregate_pipeline *pipeline,
-                             const struct search_definition *definition, uint32_t field)
+static bool groups_by_split(const struct pipeline_step *first, char separator)
 {
-    const struct pipeline_step *first = pipeline->steps;
-    if (definition->is_json) return first->kind == PIPE_GROUP && first->key_count == 1;
     return first->kind == PIPE_APPLY && first[1].kind == PIPE_GROUP && first[1].key_count == 1 &&
            first[1].keys[0].slot == first->slot &&
-           expression_splits_at(first->expression, definition->fields[field].separator);
+           expression_splits_at(first->expression, separator);
 }
 
 static bool is_blank(const struct tag_tally *tally, uint32_t ordinal)
@@ -71,11 +68,12 @@ static bool count_record(struct tag_tally *tally, const struct search_doc *doc)
         tally->counts[ORDINAL_NONE]++;
         return true;
     }
-    if (ordinals.items[0] == ORDINAL_UNKNOWN || (ordinals.count > 1 && !tally->counts_pieces))
+    bool counts_pieces = ordinals.is_list ? tally->counts_elements : tally->counts_split;
+    if (ordinals.items[0] == ORDINAL_UNKNOWN || (ordinals.count > 1 && !counts_pieces))
         return false;
     bool is_counted = false;
     for (size_t i = 0; i < ordinals.count; i++) {
-        if (tally->skips_blanks && is_blank(tally, ordinals.items[i])) continue;
+        if (tally->counts_split && is_blank(tally, ordinals.items[i])) continue;
         tally->counts[ordinals.items[i]]++;
         is_counted = true;
     }
@@ -136,8 +134,9 @@ static bool matches_all_records(const struct tag_tally *tally)
     if (matches->request->query->kind != QUERY_ALL || matches->request->has_keys) return false;
     if (matches->filter.slots != NULL || docs->expiry_min_ms < matches->filter.wall_ms)
         return false;
-    if (tally->values->split_count > 0 && !tally->counts_pieces) return false;
-    for (uint32_t i = ORDINAL_FIRST; tally->skips_blanks && i < tally->values->ordinal_end; i++)
+    if (tally->values->split_count > 0 && !tally->counts_split) return false;
+    if (tally->values->list_count > 0 && !tally->counts_elements) return false;
+    for (uint32_t i = ORDINAL_FIRST; tally->counts_split && i < tally->values->ordinal_end; i++)
         if (tag_values_reference_count(tally->values, i) > 0 && is_blank(tally, i)) return false;
     return docs->tombstone_count + docs->dropped_count + tally->values->unknown_count == 0 &&
            docs->versions.root == NULL && !search_index_is_writing(matches->index);
@@ -163,10 +162,10 @@ struct tag_tally *tag_tally_create(struct aggregation *aggregation, struct searc
                                  doc_columns_tags(&matches->index->docs.columns, (uint32_t)field),
                                  (uint32_t)field };
     ensure(tally->values != NULL);
-    const struct search_definition *definition = matches->index->definition;
-    tally->counts_pieces =
-        groups_by_pieces(aggregation_pipeline(aggregation), definition, tally->field);
-    tally->skips_blanks = tally->counts_pieces && !definition->is_json;
+    const struct pipeline_step *first = aggregation_pipeline(aggregation)->steps;
+    tally->counts_elements = first->kind == PIPE_GROUP && first->key_count == 1;
+    tally->counts_split =
+        groups_by_split(first, matches->index->definition->fields[field].separator);
     matches->scores_all = false;
     matches->prefilter = prefilter;
     matches->prefilter_context = tally;
@@ -230,6 +229,7 @@ bool tag_tally_next(struct tag_tally *tally, struct tag_count *next, int64_t *wo
     tally->next_ordinal = ordinal + 1;
     next->count = tally->counts[ordinal];
     next->value.count = ordinal != ORDINAL_NONE;
+    next->value.is_list = false;
     if (ordinal != ORDINAL_NONE) next->value.items[0] = tag_values_at(tally->values, ordinal);
     return true;
 }

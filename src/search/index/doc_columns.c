@@ -85,6 +85,7 @@ bool doc_columns_read_tags(const struct doc_columns *columns, struct doc_numbers
     doc_columns_read_ordinals(numbers, field, &ordinals);
     if (ordinals.count > 0 && ordinals.items[0] == ORDINAL_UNKNOWN) return false;
     pieces->count = ordinals.count;
+    pieces->is_list = ordinals.is_list;
     for (size_t i = 0; i < ordinals.count; i++)
         pieces->items[i] = tag_values_at(values, ordinals.items[i]);
     return true;

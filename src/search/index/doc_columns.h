@@ -60,6 +60,8 @@ static inline void doc_columns_read_ordinals(struct doc_numbers numbers, uint32_
                                              struct tag_ordinals *ordinals)
 {
     ordinals->count = doc_numbers_read_small(numbers, field, ordinals->items);
+    ordinals->is_list = ordinals->count > 0 && ordinals->items[ordinals->count - 1] == ORDINAL_NONE;
+    ordinals->count -= ordinals->is_list;
 }
 
 /* Finds the value of any field. False: only the key has it. */

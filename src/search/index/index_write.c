@@ -287,7 +287,8 @@ static uint64_t digest_value(const struct search_index *index, uint64_t digest, 
 static void cut_pieces(const struct search_definition *definition,
                        const struct search_value *values, size_t count, struct tag_pieces *pieces)
 {
-    char separator = definition->is_json ? 0 : definition->fields[values->field].separator;
+    pieces->is_list = count > 1;
+    char separator = pieces->is_list ? 0 : definition->fields[values->field].separator;
     size_t size = 0;
     pieces->count = 0;
     for (size_t i = 0; i < count; i++) {
@@ -327,6 +328,8 @@ static bool keep_values(struct search_index *index, const struct search_value *v
     tag_values_hold(tags, &pieces, count_max, &ordinals, &docs->bytes);
     for (size_t i = 0; i < ordinals.count; i++)
         doc_numbers_append(&index->next_numbers, field, numeric_of_double(ordinals.items[i]));
+    if (ordinals.is_list)
+        doc_numbers_append(&index->next_numbers, field, numeric_of_double(ORDINAL_NONE));
     *work -= 6 * (int64_t)ordinals.count;
     return ordinals.items[0] != ORDINAL_UNKNOWN;
 }

@@ -128,7 +128,7 @@ static bool read_first_value(struct search_scan *scan, const struct search_doc *
     struct tag_pieces pieces;
     if (doc_columns_read_tags(&scan->index->docs.columns, doc_numbers_of(doc), field, &pieces)) {
         if (pieces.count == 0) return false;
-        *value = definition->is_json
+        *value = pieces.is_list
                      ? pieces.items[0]
                      : tag_pieces_join(&pieces, definition->fields[field].separator, room);
         return true;

@@ -124,8 +124,9 @@ void tag_values_hold(struct tag_values *values, const struct tag_pieces *pieces,
         values->unknown_count++;
     }
     ordinals->count = count;
+    ordinals->is_list = pieces->is_list && count > 1;
     values->held_count++;
-    values->split_count += count > 1;
+    *(ordinals->is_list ? &values->list_count : &values->split_count) += count > 1;
 }
 
 void tag_values_release(struct tag_values *values, const struct tag_ordinals *ordinals,
@@ -133,7 +134,7 @@ void tag_values_release(struct tag_values *values, const struct tag_ordinals *or
 {
     if (ordinals->count == 0) return;
     values->held_count--;
-    values->split_count -= ordinals->count > 1;
+    *(ordinals->is_list ? &values->list_count : &values->split_count) -= ordinals->count > 1;
     if (ordinals->items[0] == ORDINAL_UNKNOWN)
         values->unknown_count--;
     else
@@ -156,7 +157,7 @@ struct bytes tag_values_at(const struct tag_values *values, uint32_t ordinal)
 struct bytes tag_pieces_join(const struct tag_pieces *pieces, char separator,
                              char room[TAG_VALUE_SIZE_MAX])
 {
-    ensure(pieces->count > 0);
+    ensure(pieces->count > 0 && !pieces->is_list);
     size_t size = 0;
     for (size_t i = 0; i < pieces->count; i++) {
         struct bytes piece = pieces->items[i];

@@ -1,7 +1,7 @@
 /* The distinct pieces of one TAG field's values, as documents have written them, and their
  * ordinals. With these a facet or an order needs no key, and a change of tags finds the old ones.
  *
- * A *piece* is what lies between the separators in a hash, or one element in JSON. */
+ * A *piece* is what lies between the separators of one text, or one of several elements in JSON. */
 #ifndef EIR_SEARCH_INDEX_TAG_VALUES_H
 #define EIR_SEARCH_INDEX_TAG_VALUES_H
 
@@ -20,6 +20,7 @@ enum {
 /* The value of one document. With no pieces, that lacks the field. */
 struct tag_pieces {
     size_t count;
+    bool is_list; /* they are several elements, and not the pieces of one text */
     struct bytes items[TAG_PIECES_MAX]; /* borrowed */
 };
 
@@ -29,8 +30,8 @@ struct tag_values {
     struct table_rules rules;
     union tag_value_slot *by_ordinal; /* owned */
     uint32_t ordinal_end, capacity, first_free;
-    /* The values that are held: all, those that are unknown, and those with several pieces. */
-    uint64_t held_count, unknown_count, split_count;
+    /* The values that are held: all, the unknown ones, texts with several pieces, and lists. */
+    uint64_t held_count, unknown_count, split_count, list_count;
 };
 
 void tag_values_init(struct tag_values *values, const struct hash_key *hash_key);
@@ -39,7 +40,8 @@ void tag_values_fini(struct tag_values *values, size_t *bytes);
 
 struct tag_ordinals {
     size_t count;
-    uint32_t items[TAG_PIECES_MAX];
+    bool is_list;
+    uint32_t items[TAG_PIECES_MAX + 1]; /* in a record, ORDINAL_NONE follows those of a list */
 };
 
 /* Finds the ordinals of the pieces, and takes a reference to each. There is only ORDINAL_UNKNOWN if
@@ -53,7 +55,7 @@ void tag_values_release(struct tag_values *values, const struct tag_ordinals *or
 uint64_t tag_values_reference_count(const struct tag_values *values, uint32_t ordinal);
 struct bytes tag_values_at(const struct tag_values *values, uint32_t ordinal);
 
-/* Returns the text of a hash's value. */
+/* Returns the text of a value that is no list. */
 struct bytes tag_pieces_join(const struct tag_pieces *pieces, char separator,
                              char room[TAG_VALUE_SIZE_MAX]);
 

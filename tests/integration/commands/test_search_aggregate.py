@@ -78,6 +78,28 @@ class Aggregations(eirtest.TestCase):
                 self.assertIsInstance(wanted, list)
                 self.assertEqual(self.ask(request % ""), wanted, request)
 
+    def test_json_texts_with_separators_and_arrays_are_counted_as_their_keys_have_them(self):
+        """The index has the values of `g`, and only the keys have those of `k`."""
+        fill = " ".join("$.x AS x%d NUMERIC" % number for number in range(40))
+        self.ask("FT.CREATE j ON JSON SCHEMA $.g AS g TAG SEPARATOR , $.n AS n NUMERIC %s "
+                 "$.g AS k TAG SEPARATOR ," % fill)
+        texts = ["a", "a,b", "b, a", "b,b", "c,", ",", "", " ", ",".join("d" * 40), ["a,b"]]
+        arrays = [["a", "b"], ["a,b", "c"], ["", "a"], []]
+        steps = ["GROUPBY 1 @%s REDUCE COUNT 0 AS c SORTBY 2 @c DESC MAX 3",
+                 "GROUPBY 1 @%s REDUCE COUNT 0 AS c",
+                 "APPLY split(@%s) AS s GROUPBY 1 @s REDUCE COUNT 0 AS c",
+                 "APPLY @%s AS s SORTBY 2 @n ASC MAX 100"]
+        for values in texts[:4], texts, arrays[:2], texts + arrays, texts[:4]:
+            for key in range(100):
+                document = {"n": key, "g": values[key % len(values)]}
+                self.client.call("JSON.SET", key, "$", json.dumps(document))
+            for query, step in itertools.product(["*", "@n:[0,60]"], steps):
+                indexed, read = (self.ask("FT.AGGREGATE j %s %s" % (query, step % name))
+                                 for name in "gk")
+                self.assertEqual(repr(indexed), repr(read).replace("b'k'", "b'g'"), (values, step))
+            self.assertEqual(*(self.ask("FT.SEARCH j * NOCONTENT SORTBY %s LIMIT 0 100" % name)
+                               for name in "gk"))
+
     def test_a_limit_just_before_sortby_counts_as_if_it_followed(self):
         self.assertEqual(self.ask("FT.AGGREGATE i * LIMIT 3 20 SORTBY 2 @t DESC"),
                          self.ask("FT.AGGREGATE i * SORTBY 2 @t DESC LIMIT 3 20"))
