@@ -105,13 +105,20 @@ static inline float code_gap(const struct code_space *space, const struct vector
     return a->square + fine->square - 2 * a->scale * coarse->scale * (float)product;
 }
 
+/* By IP, the offset of a code tells the square of its vector's length. */
+static inline float code_length_squared(float offset)
+{
+    return 1 - 2 * offset;
+}
+
 /* An estimate's error grows with the gap. By IP that can exceed the whole product, if one vector is
- * much longer than the other. The offsets tell the lengths. */
+ * much longer than the other. */
 static inline bool code_gap_is_trusted(const struct code_space *space, const struct vector_code *a,
                                        const struct coarse_plane *b, float gap, float gap_min)
 {
-    return gap > gap_min && (space->vectors.metric != METRIC_IP ||
-                             gap * gap_min < (1 - 2 * a->offset) * (1 - 2 * b->offset));
+    return gap > gap_min &&
+           (space->vectors.metric != METRIC_IP ||
+            gap * gap_min < code_length_squared(a->offset) * code_length_squared(b->offset));
 }
 
 static inline bool code_coarse_gap_is_trusted(const struct code_space *space,

@@ -11,6 +11,8 @@
 #define SAME_DIRECTION_MAX 2.5e-7f
 /* Distances are squares, so this stands for a link that is three times as long as another. */
 #define LONG_LINK_FACTOR 9
+/* The same for twice as long. */
+#define HUB_FACTOR 4
 
 /* ---- Choosing neighbours ---- */
 
@@ -126,21 +128,37 @@ static uint32_t *chosen_at(const struct vector_graph *graph, unsigned level)
     return graph->linking.chosen + (size_t)level * graph->m;
 }
 
+/* Hubs that are many would take all links of a new node, and have no room for links back. By IP
+ * they are long vectors. Otherwise they lie far nearer to each other than to the node. */
+static bool may_be_hub(const struct vector_graph *graph, near_node near, int64_t *work)
+{
+    const struct graph_search *search = graph->linking.search;
+    uint32_t node = near_number(near);
+    if (graph->space.vectors.metric == METRIC_IP)
+        return code_length_squared(node_coarse(graph, node)->offset) >
+               HUB_FACTOR * code_length_squared(search->code->offset);
+    uint32_t first = node_links(graph, node, search->level)[0];
+    return first != NODE_NONE &&
+           HUB_FACTOR * graph_distance(graph, node, first, work) < near_distance(near);
+}
+
+enum choice_pass { PASS_PRUNING, PASS_NO_HUBS, PASS_ANY, PASS_COUNT };
+
 /* The beam may hold nodes that a sweep is removing, or has moved. */
 static void choose_from_beam(struct vector_graph *graph, int64_t *work)
 {
     const struct graph_search *search = graph->linking.search;
-    uint32_t *chosen = chosen_at(graph, search->level);
-    struct link_choice choice = { .links = chosen, .max = graph->m };
-    for (size_t i = 0; i < search->count && choice.count < graph->m; i++) {
-        uint32_t node = node_resolve(graph, near_number(search->beam[i]));
-        if (node == NODE_NONE || node == graph->linking.node) continue;
-        near_node near = near_make(near_distance(search->beam[i]), node);
-        graph_choose(graph, &near, 1, &choice, work);
-    }
-    for (size_t i = 0; i < search->count && choice.count < graph->m; i++) {
-        uint32_t node = node_resolve(graph, near_number(search->beam[i]));
-        if (node != NODE_NONE && node != graph->linking.node) keep_pruned(&choice, node, graph->m);
+    struct link_choice choice = { .links = chosen_at(graph, search->level), .max = graph->m };
+    for (enum choice_pass pass = 0; pass < PASS_COUNT; pass++) {
+        for (size_t i = 0; i < search->count && choice.count < graph->m; i++) {
+            uint32_t node = node_resolve(graph, near_number(search->beam[i]));
+            if (node == NODE_NONE || node == graph->linking.node) continue;
+            near_node near = near_make(near_distance(search->beam[i]), node);
+            if (pass == PASS_PRUNING)
+                graph_choose(graph, &near, 1, &choice, work);
+            else if (pass == PASS_ANY || !may_be_hub(graph, near, work))
+                keep_pruned(&choice, node, graph->m);
+        }
     }
 }
 

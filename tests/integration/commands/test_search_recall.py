@@ -76,6 +76,18 @@ class Defaults(eirtest.TestCase):
             self.assertEqual([i for i, keys in enumerate(found) if keys != {0, 1 + 15 * i}], [],
                              metric)
 
+    def test_dozens_of_such_vectors_cut_none_off(self):
+        for metric, length in ("L2", 0.01), ("IP", 10):
+            self.client.call("FLUSHALL")
+            drawn = [[3, *self.draw(99)] for _ in range(3050)]
+            stored = [[x * (length if i < 50 else 1) / math.hypot(*one) for x in one]
+                      for i, one in enumerate(drawn)]
+            self.load(stored, {"plain": ()}, metric)
+            found = self.search("*=>[KNN 51 @plain $q EF_RUNTIME 300 HYBRID_POLICY BATCHES]",
+                                stored[50::15], 51)
+            self.assertEqual([i for i, keys in enumerate(found) if 50 + 15 * i not in keys], [],
+                             metric)
+
     def test_doubles_whose_products_exceed_floats_are_scanned(self):
         stored = [[1e20 * x for x in self.draw(8)] for _ in range(3000)]
         self.client.call(*"FT.CREATE i SCHEMA v VECTOR HNSW 6 TYPE FLOAT64 DIM 8 "
