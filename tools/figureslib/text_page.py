@@ -40,9 +40,10 @@ that contain them. PINGs arrive 5,000 times a second, while one client sends the
 The first columns are for hashes on one server, without stems. "Stems" has Snowball's English ones
 in both engines, and its ratios are to that Lucene. "Rewritten" is just after a tenth of the keys
 was overwritten, while Lucene stays merged. "Proxy" is the sum of three shards, behind the
-`proxy-port` of one. The run fails unless every total equals Lucene's. With stems it lets one in
-twenty differ, as the stemmers' releases do, and does not compare phrases and prefixes, which only
-Lucene matches against stems.
+`proxy-port` of one. It runs a connection's queries one at a time, in two rounds if they are
+ranked, so its times are mostly those of waking processes. The run fails unless every total equals
+Lucene's. With stems it lets one in twenty differ, as the stemmers' releases do, and does not
+compare phrases and prefixes, which only Lucene matches against stems.
 """
 
 
