@@ -96,9 +96,12 @@ class Aggregations(eirtest.TestCase):
             for query, step in itertools.product(["*", "@n:[0,60]"], steps):
                 indexed, read = (self.ask("FT.AGGREGATE j %s %s" % (query, step % name))
                                  for name in "gk")
+                if "split" not in step or arrays[0] not in values:  # it takes no list
+                    self.assertGreater(read[0], 0, (values, step))
                 self.assertEqual(repr(indexed), repr(read).replace("b'k'", "b'g'"), (values, step))
-            self.assertEqual(*(self.ask("FT.SEARCH j * NOCONTENT SORTBY %s LIMIT 0 100" % name)
-                               for name in "gk"))
+            indexed, read = (self.ask("FT.SEARCH j * NOCONTENT SORTBY %s LIMIT 0 100" % name)
+                             for name in "gk")
+            self.assertEqual((indexed, len(read)), (read, 101))
 
     def test_a_limit_just_before_sortby_counts_as_if_it_followed(self):
         self.assertEqual(self.ask("FT.AGGREGATE i * LIMIT 3 20 SORTBY 2 @t DESC"),
