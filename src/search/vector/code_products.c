@@ -9,9 +9,13 @@ static int32_t product_from(const int8_t *elements, const uint8_t *plane, size_t
     return sum;
 }
 
-static int32_t product_scalar(const int8_t *elements, const uint8_t *plane, size_t size)
+static integer_lanes products_scalar(const int8_t *elements,
+                                     const uint8_t *const planes[static LANE_COUNT], size_t size)
 {
-    return product_from(elements, plane, size, 0);
+    integer_lanes products = { 0 };
+    for (size_t i = 0; i < LANE_COUNT; i++)
+        products[i] = product_from(elements, planes[i], size, 0);
+    return products;
 }
 
 #if defined(__x86_64__)
@@ -26,55 +30,74 @@ AVX2 static inline __m256i load_avx2(const void *bytes)
 }
 
 /* Each lane of 16 bits gets four products, which come to 7,680 at most. */
-AVX2 static inline __m256i products_avx2(const int8_t *elements, size_t size, __m256i factors)
+AVX2 static inline __m256i add_avx2(__m256i sums, __m256i low, __m256i high, __m256i factors)
 {
     __m256i mask = _mm256_set1_epi8(15);
-    __m256i low = _mm256_and_si256(factors, mask);
-    __m256i high = _mm256_and_si256(_mm256_srli_epi16(factors, 4), mask);
-    return _mm256_add_epi16(_mm256_maddubs_epi16(low, load_avx2(elements)),
-                            _mm256_maddubs_epi16(high, load_avx2(elements + size)));
+    low = _mm256_maddubs_epi16(_mm256_and_si256(factors, mask), low);
+    high = _mm256_maddubs_epi16(_mm256_and_si256(_mm256_srli_epi16(factors, 4), mask), high);
+    return _mm256_add_epi32(sums,
+                            _mm256_madd_epi16(_mm256_add_epi16(low, high), _mm256_set1_epi16(1)));
 }
 
-AVX2 static inline __m256i add_wide_avx2(__m256i sums, __m256i products)
+/* Adds the products from byte `at` on to each plane's sums, and returns their totals. */
+AVX2 static inline __attribute__((always_inline)) integer_lanes finish_avx2(
+    const int8_t *elements, const uint8_t *const *planes, size_t size, size_t at, __m256i *sums)
 {
-    return _mm256_add_epi32(sums, _mm256_madd_epi16(products, _mm256_set1_epi16(1)));
+    for (; size - at >= 32; at += 32) {
+        __m256i low = load_avx2(elements + at), high = load_avx2(elements + size + at);
+        for (size_t i = 0; i < LANE_COUNT; i++)
+            sums[i] = add_avx2(sums[i], low, high, load_avx2(planes[i] + at));
+    }
+    __m256i left = _mm256_set1_epi32((int)(size - at));
+    if (at == 0) {
+        __m256i mask = _mm256_cmpgt_epi32(left, _mm256_setr_epi32(0, 4, 8, 12, 16, 20, 24, 28));
+        __m256i low = load_avx2(elements), high = load_avx2(elements + size);
+        for (size_t i = 0; i < LANE_COUNT; i++)
+            sums[i] =
+                add_avx2(sums[i], low, high, _mm256_maskload_epi32((const void *)planes[i], mask));
+    } else if (at < size) {
+        /* Even a masked load waits for each cache line that it spans, and nothing has fetched the
+         * one after a plane. So this load ends with the plane, and overlaps the last one. */
+        __m256i mask = _mm256_cmpgt_epi32(left, _mm256_setr_epi32(28, 24, 20, 16, 12, 8, 4, 0));
+        __m256i low = _mm256_and_si256(load_avx2(elements + size - 32), mask);
+        __m256i high = _mm256_and_si256(load_avx2(elements + 2 * size - 32), mask);
+        for (size_t i = 0; i < LANE_COUNT; i++)
+            sums[i] = add_avx2(sums[i], low, high, load_avx2(planes[i] + size - 32));
+    }
+    static_assert(LANE_COUNT == 4);
+    __m256i halves =
+        _mm256_hadd_epi32(_mm256_hadd_epi32(sums[0], sums[1]), _mm256_hadd_epi32(sums[2], sums[3]));
+    return (integer_lanes)_mm_add_epi32(_mm256_castsi256_si128(halves),
+                                        _mm256_extracti128_si256(halves, 1));
 }
 
-AVX2 static int32_t product_avx2(const int8_t *elements, const uint8_t *plane, size_t size)
+AVX2 static integer_lanes products_avx2(const int8_t *elements,
+                                        const uint8_t *const planes[static LANE_COUNT], size_t size)
 {
-    __m256i sums = _mm256_setzero_si256();
-    size_t left = size;
-    for (; left >= 64; left -= 64, elements += 64, plane += 64)
-        sums = add_wide_avx2(
-            sums, _mm256_add_epi16(products_avx2(elements, size, load_avx2(plane)),
-                                   products_avx2(elements + 32, size, load_avx2(plane + 32))));
-    if (left >= 32) {
-        sums = add_wide_avx2(sums, products_avx2(elements, size, load_avx2(plane)));
-        left -= 32, elements += 32, plane += 32;
-    }
-    if (left > 0) {
-        __m256i mask = _mm256_cmpgt_epi32(_mm256_set1_epi32((int)left),
-                                          _mm256_setr_epi32(0, 4, 8, 12, 16, 20, 24, 28));
-        sums = add_wide_avx2(
-            sums, products_avx2(elements, size, _mm256_maskload_epi32((const void *)plane, mask)));
-    }
-    __m128i sum = _mm_add_epi32(_mm256_castsi256_si128(sums), _mm256_extracti128_si256(sums, 1));
-    sum = _mm_add_epi32(sum, _mm_srli_si128(sum, 8));
-    return _mm_cvtsi128_si32(_mm_add_epi32(sum, _mm_srli_si128(sum, 4)));
+    __m256i sums[LANE_COUNT] = {};
+    return finish_avx2(elements, planes, size, 0, sums);
 }
 
-VNNI static int32_t product_vnni(const int8_t *elements, const uint8_t *plane, size_t size)
+VNNI static integer_lanes products_vnni(const int8_t *elements,
+                                        const uint8_t *const planes[static LANE_COUNT], size_t size)
 {
-    __m512i low = _mm512_setzero_si512(), high = low, mask = _mm512_set1_epi8(15);
-    for (size_t at = 0; at < size; at += 64) {
-        __mmask64 lanes = size - at >= 64 ? UINT64_MAX : ((uint64_t)1 << (size - at)) - 1;
-        __m512i factors = _mm512_maskz_loadu_epi8(lanes, plane + at);
-        low = _mm512_dpbusd_epi32(low, _mm512_and_si512(factors, mask),
-                                  _mm512_loadu_si512(elements + at));
-        high = _mm512_dpbusd_epi32(high, _mm512_and_si512(_mm512_srli_epi16(factors, 4), mask),
-                                   _mm512_loadu_si512(elements + size + at));
+    __m512i sums[LANE_COUNT] = {}, mask = _mm512_set1_epi8(15);
+    size_t at = 0;
+    for (; size - at >= 64; at += 64) {
+        __m512i low = _mm512_loadu_si512(elements + at);
+        __m512i high = _mm512_loadu_si512(elements + size + at);
+        for (size_t i = 0; i < LANE_COUNT; i++) {
+            __m512i factors = _mm512_loadu_si512(planes[i] + at);
+            sums[i] = _mm512_dpbusd_epi32(sums[i], _mm512_and_si512(factors, mask), low);
+            sums[i] = _mm512_dpbusd_epi32(
+                sums[i], _mm512_and_si512(_mm512_srli_epi16(factors, 4), mask), high);
+        }
     }
-    return _mm512_reduce_add_epi32(_mm512_add_epi32(low, high));
+    __m256i halves[LANE_COUNT];
+    for (size_t i = 0; i < LANE_COUNT; i++)
+        halves[i] = _mm256_add_epi32(_mm512_castsi512_si256(sums[i]),
+                                     _mm512_extracti64x4_epi64(sums[i], 1));
+    return finish_avx2(elements, planes, size, at, halves);
 }
 
 #elif defined(__aarch64__)
@@ -95,16 +118,24 @@ static int32_t product_neon(const int8_t *elements, const uint8_t *plane, size_t
     }
     return vaddvq_s32(sums) + product_from(elements, plane, size, at);
 }
+
+static integer_lanes products_neon(const int8_t *elements,
+                                   const uint8_t *const planes[static LANE_COUNT], size_t size)
+{
+    integer_lanes products = { 0 };
+    for (size_t i = 0; i < LANE_COUNT; i++) products[i] = product_neon(elements, planes[i], size);
+    return products;
+}
 #endif
 
-code_product code_product_at(size_t rank)
+code_products code_products_at(size_t rank)
 {
 #if defined(__x86_64__)
     bool has_vnni = __builtin_cpu_supports("avx512bw") && __builtin_cpu_supports("avx512vnni");
-    if (has_vnni && rank-- == 0) return product_vnni;
-    if (__builtin_cpu_supports("avx2") && rank-- == 0) return product_avx2;
+    if (has_vnni && rank-- == 0) return products_vnni;
+    if (__builtin_cpu_supports("avx2") && rank-- == 0) return products_avx2;
 #elif defined(__aarch64__)
-    if (rank-- == 0) return product_neon;
+    if (rank-- == 0) return products_neon;
 #endif
-    return rank == 0 ? product_scalar : NULL;
+    return rank == 0 ? products_scalar : NULL;
 }

@@ -6,9 +6,9 @@
 #include "search/vector/distance_sums.h"
 #include <math.h>
 
-/* Beyond this square of a length, the sums of code_gap could overflow. */
+/* Beyond this square of a length, the sums of a gap could overflow. */
 #define SQUARE_MAX 1e30f
-/* Rounding in code_gap counts as an error of this share of a square. */
+/* Rounding in a gap counts as an error of this share of a square. */
 #define ERROR_SHARE_MIN 1e-6f
 /* Adding this to a small float rounds it, and leaves the integer in the low bits. */
 #define ROUNDER 0x1.8p23f
@@ -18,12 +18,9 @@
 #define CODE_STEP 16
 
 /* Every query makes a code, and compilers vectorize no sums of floats by themselves. */
-#define LANE_COUNT 4
-typedef float floats __attribute__((vector_size(4 * LANE_COUNT), aligned(4), may_alias));
-typedef int32_t integers __attribute__((vector_size(4 * LANE_COUNT)));
-typedef int8_t octets __attribute__((vector_size(LANE_COUNT), aligned(1), may_alias));
+typedef int8_t octet_lanes __attribute__((vector_size(LANE_COUNT), aligned(1), may_alias));
 
-static float add_lanes(floats x)
+static float add_lanes(float_lanes x)
 {
     return (x[0] + x[1]) + (x[2] + x[3]);
 }
@@ -40,7 +37,7 @@ void code_space_init(struct code_space *space, struct vector_space vectors)
         .error_share =
             MAX(1 / (float)vectors.dimension, (float)CODE_TRUST_SQUARED / COARSE_TRUST_SQUARED),
         .factor = vectors.metric == METRIC_L2 ? 1 : 0.5f,
-        .product = code_product_at(0),
+        .products = code_products_at(0),
         .center = memory_alloc_zero(count * sizeof(float)),
         .scratch = memory_alloc_zero(count * sizeof(float)),
     };
@@ -80,15 +77,16 @@ void code_space_center(struct code_space *space, struct vector vector, size_t ea
 /* Subtracts the center from the scratch. Returns the largest magnitude that is left. */
 static float center_scratch(const struct code_space *space, float factor, float *whole_square)
 {
-    floats *values = (floats *)space->scratch, squares = { 0 };
-    const floats *center = (const floats *)space->center;
-    integers largest = { 0 };
+    float_lanes *values = (float_lanes *)space->scratch, squares = { 0 };
+    const float_lanes *center = (const float_lanes *)space->center;
+    integer_lanes largest = { 0 };
     for (size_t i = 0; i < space->count / LANE_COUNT; i++) {
-        floats value = values[i] * factor;
+        float_lanes value = values[i] * factor;
         squares += value * value;
         values[i] = value - center[i];
         /* The bits of magnitudes are in the order of their values. */
-        integers magnitude = (integers)values[i] & INT32_MAX, is_larger = magnitude > largest;
+        integer_lanes magnitude = (integer_lanes)values[i] & INT32_MAX;
+        integer_lanes is_larger = magnitude > largest;
         largest = (magnitude & is_larger) | (largest & ~is_larger);
     }
     *whole_square = add_lanes(squares);
@@ -108,13 +106,14 @@ void code_write(const struct code_space *space, struct vector vector, struct vec
     }
     /* A scale whose inverse is finite keeps each element within its range. */
     float scale = MAX(largest, 1e-30f) / CODE_ELEMENT_MAX, inverse = 1 / scale;
-    const floats *values = (const floats *)space->scratch;
-    floats errors = { 0 };
+    const float_lanes *values = (const float_lanes *)space->scratch;
+    float_lanes errors = { 0 };
     for (size_t i = 0; i < space->count / LANE_COUNT; i++) {
-        floats rounded = values[i] * inverse + ROUNDER;
-        floats error = values[i] - (rounded - ROUNDER) * scale;
+        float_lanes rounded = values[i] * inverse + ROUNDER;
+        float_lanes error = values[i] - (rounded - ROUNDER) * scale;
         errors += error * error;
-        ((octets *)code->elements)[i] = __builtin_convertvector((integers)rounded, octets);
+        ((octet_lanes *)code->elements)[i] =
+            __builtin_convertvector((integer_lanes)rounded, octet_lanes);
     }
     code->scale = scale;
     int32_t sum = 0, square = 0;

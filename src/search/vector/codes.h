@@ -18,6 +18,8 @@
 #define COARSE_TRUST_SQUARED (4 * 40 * 40)
 #define CODE_ELEMENT_MAX     127
 
+typedef float float_lanes __attribute__((vector_size(4 * LANE_COUNT), aligned(4), may_alias));
+
 struct vector_code {
     int32_t sum;  /* of the elements */
     float scale;  /* of the elements */
@@ -45,8 +47,8 @@ struct code_space {
     size_t size;       /* of a code and the padding after it, in bytes */
     size_t plane_size; /* of the bits of a plane */
     float factor;      /* turns the square of a Euclidean distance into the metric's distance */
-    float error_share; /* of a code's error, that code_coarse_variance counts */
-    code_product product;
+    float error_share; /* of a code's error, that the variance of a coarse gap counts */
+    code_products products;
     float *center;  /* owned; `count` of them */
     float *scratch; /* owned; as many */
 };
@@ -76,64 +78,71 @@ void code_join(const struct code_space *space, const struct coarse_plane *coarse
 
 /* ---- Estimates. A *gap* is the square of the Euclidean distance of two codes ---- */
 
-static inline int32_t code_coarse_product(const struct code_space *space,
-                                          const struct vector_code *a, const struct coarse_plane *b)
-{
-    return 16 * space->product(a->elements, b->bits, space->plane_size) - 128 * a->sum;
-}
+/* The gaps from one code to some others, with one in each lane. */
+struct code_gaps {
+    float_lanes gap;
+    float_lanes distance;     /* the estimate of what vector_distance would return */
+    integer_lanes is_trusted; /* -1 or 0 */
+    /* Of the errors of a coarse gap's two ends along any line, or a little more. */
+    float_lanes variance;
+};
 
-/* It takes the low four bits of each element to be 7.5. */
-static inline float code_coarse_gap(const struct vector_code *a, const struct coarse_plane *b,
-                                    int32_t coarse_product)
-{
-    return a->square + b->square -
-           a->scale * b->scale * (2 * (float)coarse_product + 15 * (float)a->sum);
-}
+#define EACH_LANE(planes, member)                                                                  \
+    { (planes)[0]->member, (planes)[1]->member, (planes)[2]->member, (planes)[3]->member }
 
-/* The variance of the errors of a coarse gap's two ends along any line, or a little more. */
-static inline float code_coarse_variance(const struct code_space *space,
-                                         const struct vector_code *a, const struct coarse_plane *b)
+static inline integer_lanes code_coarse_products(const struct code_space *space,
+                                                 const struct vector_code *a,
+                                                 const struct coarse_plane *const *b)
 {
-    return b->scale * b->scale * (16 * 16 / 12.0f) + a->error * space->error_share;
-}
-
-static inline float code_gap(const struct code_space *space, const struct vector_code *a,
-                             const struct coarse_plane *coarse, const struct fine_plane *fine,
-                             int32_t coarse_product)
-{
-    int32_t product = coarse_product + space->product(a->elements, fine->bits, space->plane_size);
-    return a->square + fine->square - 2 * a->scale * coarse->scale * (float)product;
+    const uint8_t *bits[LANE_COUNT] = EACH_LANE(b, bits);
+    return 16 * space->products(a->elements, bits, space->plane_size) - 128 * a->sum;
 }
 
 /* By IP, the offset of a code tells the square of its vector's length. */
-static inline float code_length_squared(float offset)
-{
-    return 1 - 2 * offset;
-}
+#define CODE_LENGTH_SQUARED(offset) (1 - 2 * (offset))
 
 /* An estimate's error grows with the gap. By IP that can exceed the whole product, if one vector is
  * much longer than the other. */
-static inline bool code_gap_is_trusted(const struct code_space *space, const struct vector_code *a,
-                                       const struct coarse_plane *b, float gap, float gap_min)
+static inline struct code_gaps code_judge(const struct code_space *space,
+                                          const struct vector_code *a,
+                                          const struct coarse_plane *const *b, float_lanes gap,
+                                          float_lanes gap_min)
 {
-    return gap > gap_min &&
-           (space->vectors.metric != METRIC_IP ||
-            gap * gap_min < code_length_squared(a->offset) * code_length_squared(b->offset));
+    float_lanes offset = EACH_LANE(b, offset);
+    struct code_gaps gaps = { gap, space->factor * gap + a->offset + offset, gap > gap_min };
+    if (space->vectors.metric == METRIC_IP)
+        gaps.is_trusted &=
+            gap * gap_min < CODE_LENGTH_SQUARED(a->offset) * CODE_LENGTH_SQUARED(offset);
+    return gaps;
 }
 
-static inline bool code_coarse_gap_is_trusted(const struct code_space *space,
+/* It takes the low four bits of each element to be 7.5. */
+static inline struct code_gaps code_coarse_gaps(const struct code_space *space,
+                                                const struct vector_code *a,
+                                                const struct coarse_plane *const *b)
+{
+    float_lanes product = __builtin_convertvector(code_coarse_products(space, a, b), float_lanes);
+    float_lanes scale = EACH_LANE(b, scale), square = EACH_LANE(b, square);
+    float_lanes gap = a->square + square - a->scale * scale * (2 * product + 15 * (float)a->sum);
+    float_lanes variance = scale * scale * (16 * 16 / 12.0f) + a->error * space->error_share;
+    struct code_gaps gaps = code_judge(space, a, b, gap, COARSE_TRUST_SQUARED * variance);
+    gaps.variance = variance;
+    return gaps;
+}
+
+static inline struct code_gaps code_fine_gaps(const struct code_space *space,
                                               const struct vector_code *a,
-                                              const struct coarse_plane *b, float gap)
+                                              const struct coarse_plane *const *coarse,
+                                              const struct fine_plane *const *fine)
 {
-    return code_gap_is_trusted(space, a, b, gap,
-                               COARSE_TRUST_SQUARED * code_coarse_variance(space, a, b));
-}
-
-/* The estimate of what vector_distance would return. */
-static inline float code_distance(const struct code_space *space, const struct vector_code *a,
-                                  const struct coarse_plane *b, float gap)
-{
-    return space->factor * gap + a->offset + b->offset;
+    const uint8_t *bits[LANE_COUNT] = EACH_LANE(fine, bits);
+    integer_lanes product = code_coarse_products(space, a, coarse) +
+                            space->products(a->elements, bits, space->plane_size);
+    float_lanes scale = EACH_LANE(coarse, scale);
+    float_lanes square = EACH_LANE(fine, square), error = EACH_LANE(fine, error);
+    float_lanes gap =
+        a->square + square - 2 * a->scale * scale * __builtin_convertvector(product, float_lanes);
+    return code_judge(space, a, coarse, gap, CODE_TRUST_SQUARED * (a->error + error));
 }
 
 /* The true gap is very unlikely to lie further below an estimate than this. `error` is the sum of

@@ -171,7 +171,20 @@ void node_free(struct vector_graph *graph, uint32_t node);
 uint32_t node_resolve(const struct vector_graph *graph, uint32_t node);
 bool node_find_vector(const struct vector_graph *graph, uint32_t node, struct vector *vector);
 
-/* ---- Distances: graph_search.c ---- */
+/* ---- Distances: graph_measure.c ---- */
+
+#define GRAPH_MEASURE_MAX ((size_t)4 * GRAPH_LINKS_MAX)
+
+/* These set the distance of each of at most that many nodes. It is an estimate from the codes if
+ * that can be trusted, and else the true distance. */
+void graph_measure(const struct vector_graph *graph, uint32_t from, const uint32_t *nodes,
+                   size_t count, float *distances, int64_t *work);
+void graph_search_measure(const struct graph_search *search, const uint32_t *nodes, size_t count,
+                          float *distances, int64_t *work);
+/* Estimates the beam by both planes. They cost far less than the vectors, and spare most. */
+void graph_search_refine(struct graph_search *search, int64_t *work);
+
+/* ---- The beam: graph_search.c ---- */
 
 /* The lowest bit is left to the search. */
 static inline near_node near_make(float distance, uint32_t node)
@@ -197,10 +210,6 @@ static inline float near_distance(near_node near)
 }
 
 void near_sort(near_node *nodes, size_t count);
-void node_prefetch_code(const struct vector_graph *graph, uint32_t node);
-/* The estimate from the codes if that can be trusted, and else the true distance. */
-float graph_distance(const struct vector_graph *graph, uint32_t a, uint32_t b, int64_t *work);
-float graph_search_distance(const struct graph_search *search, uint32_t node, int64_t *work);
 static inline bool graph_search_is_at_goal(const struct graph_search *search)
 {
     return search->count > 0 && search->beam[0] < search->goal;
@@ -223,6 +232,9 @@ struct link_choice {
     bool keeps_long_links;
 };
 
+/* Writes at most GRAPH_MEASURE_MAX nodes with their distances from another, nearest first. */
+void graph_rank(const struct vector_graph *graph, uint32_t from, const uint32_t *nodes,
+                size_t count, near_node *nearest, int64_t *work);
 /* Appends those of the sorted candidates to which no link leads the way, while there is room. */
 void graph_choose(const struct vector_graph *graph, const near_node *candidates,
                   size_t candidate_count, struct link_choice *choice, int64_t *work);

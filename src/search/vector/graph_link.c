@@ -13,31 +13,71 @@
 #define LONG_LINK_FACTOR 9
 /* The same for twice as long. */
 #define HUB_FACTOR 4
+/* So many candidates are pruned together. A list that becomes full wastes the work on the rest. */
+#define BATCH_SIZE 48
 
 /* ---- Choosing neighbours ---- */
 
+void graph_rank(const struct vector_graph *graph, uint32_t from, const uint32_t *nodes,
+                size_t count, near_node *nearest, int64_t *work)
+{
+    float distances[GRAPH_MEASURE_MAX];
+    graph_measure(graph, from, nodes, count, distances, work);
+    for (size_t i = 0; i < count; i++) nearest[i] = near_make(distances[i], nodes[i]);
+    near_sort(nearest, count);
+}
+
+/* Candidates in the order of their distances from the node whose links are chosen. */
+struct batch {
+    uint32_t nodes[BATCH_SIZE];
+    float distances[BATCH_SIZE];
+    size_t start, end;
+};
+
 /* A link leads the way to a candidate if it ends nearer to it. But a short step says nothing of a
  * distant cluster: its end need have no link there, and the last such link would be dropped. */
-static bool leads_to(const struct vector_graph *graph, const struct link_choice *choice, size_t at,
-                     near_node near, int64_t *work)
+static void drop_reached(const struct vector_graph *graph, const struct link_choice *choice,
+                         size_t at, struct batch *batch, int64_t *work)
 {
-    float length = choice->lengths[at], distance = near_distance(near);
-    if (choice->links[at] == near_number(near)) return true;
-    if (choice->keeps_long_links && length >= 0 && length * LONG_LINK_FACTOR < distance)
-        return false;
-    return graph_distance(graph, near_number(near), choice->links[at], work) < distance;
+    uint32_t link = choice->links[at], *nodes = batch->nodes + batch->start;
+    float length = choice->lengths[at], *distances = batch->distances + batch->start;
+    float reach = choice->keeps_long_links && length >= 0 ? length * LONG_LINK_FACTOR : INFINITY;
+    float from_link[BATCH_SIZE];
+    size_t count = batch->end - batch->start, left = 0;
+    graph_measure(graph, link, nodes, count, from_link, work);
+    for (size_t i = 0; i < count; i++) {
+        bool stays = (nodes[i] != link) & ((distances[i] > reach) | (from_link[i] >= distances[i]));
+        nodes[left] = nodes[i];
+        distances[left] = distances[i];
+        left += stays;
+    }
+    batch->end = batch->start + left;
+}
+
+/* Each link in turn drops candidates, so that only the links' codes have to be joined. */
+static void choose_in_batch(const struct vector_graph *graph, struct batch *batch,
+                            struct link_choice *choice, int64_t *work)
+{
+    for (size_t at = 0; batch->start < batch->end; at++) {
+        if (at == choice->count) {
+            choice->links[at] = batch->nodes[batch->start];
+            choice->lengths[at] = batch->distances[batch->start++];
+            if (++choice->count == choice->max || batch->start == batch->end) return;
+        }
+        drop_reached(graph, choice, at, batch, work);
+    }
 }
 
 void graph_choose(const struct vector_graph *graph, const near_node *candidates,
                   size_t candidate_count, struct link_choice *choice, int64_t *work)
 {
-    for (size_t i = 0; i < candidate_count && choice->count < choice->max; i++) {
-        size_t at = 0;
-        while (at < choice->count && !leads_to(graph, choice, at, candidates[i], work)) at++;
-        if (at < choice->count) continue;
-        choice->links[at] = near_number(candidates[i]);
-        choice->lengths[at] = near_distance(candidates[i]);
-        choice->count++;
+    for (size_t i = 0; i < candidate_count && choice->count < choice->max;) {
+        struct batch batch = {};
+        for (; i < candidate_count && batch.end < BATCH_SIZE; i++, batch.end++) {
+            batch.nodes[batch.end] = near_number(candidates[i]);
+            batch.distances[batch.end] = near_distance(candidates[i]);
+        }
+        choose_in_batch(graph, &batch, choice, work);
     }
 }
 
@@ -61,12 +101,11 @@ static void link_back(struct vector_graph *graph, uint32_t from, uint32_t to, un
     } else if (count < max) {
         links[count] = to;
     } else {
+        uint32_t nodes[GRAPH_LINKS_MAX + 1];
         near_node candidates[GRAPH_LINKS_MAX + 1];
-        for (size_t i = 0; i < count; i++) node_prefetch_code(graph, links[i]);
-        for (size_t i = 0; i < count; i++)
-            candidates[i] = near_make(graph_distance(graph, from, links[i], work), links[i]);
-        candidates[count] = near_make(graph_distance(graph, from, to, work), to);
-        near_sort(candidates, count + 1);
+        memcpy(nodes, links, count * sizeof(*links));
+        nodes[count] = to;
+        graph_rank(graph, from, nodes, count + 1, candidates, work);
         memset(links, 0xff, max * sizeof(*links));
         struct link_choice choice = { .links = links, .max = max, .keeps_long_links = level == 0 };
         graph_choose(graph, candidates, count + 1, &choice, work);
@@ -135,31 +174,46 @@ static bool may_be_hub(const struct vector_graph *graph, near_node near, int64_t
     const struct graph_search *search = graph->linking.search;
     uint32_t node = near_number(near);
     if (graph->space.vectors.metric == METRIC_IP)
-        return code_length_squared(node_coarse(graph, node)->offset) >
-               HUB_FACTOR * code_length_squared(search->code->offset);
+        return CODE_LENGTH_SQUARED(node_coarse(graph, node)->offset) >
+               HUB_FACTOR * CODE_LENGTH_SQUARED(search->code->offset);
     uint32_t first = node_links(graph, node, search->level)[0];
-    return first != NODE_NONE &&
-           HUB_FACTOR * graph_distance(graph, node, first, work) < near_distance(near);
+    if (first == NODE_NONE) return false;
+    float length;
+    graph_measure(graph, node, &first, 1, &length, work);
+    return HUB_FACTOR * length < near_distance(near);
 }
 
-enum choice_pass { PASS_PRUNING, PASS_NO_HUBS, PASS_ANY, PASS_COUNT };
+/* False: the beam has no candidate there. A sweep may be removing that node, or have moved it. */
+static bool find_candidate(const struct vector_graph *graph, size_t at, near_node *near)
+{
+    near_node found = graph->linking.search->beam[at];
+    uint32_t node = node_resolve(graph, near_number(found));
+    *near = near_make(near_distance(found), node);
+    return node != NODE_NONE && node != graph->linking.node;
+}
 
-/* The beam may hold nodes that a sweep is removing, or has moved. */
+static void fill_from_beam(const struct vector_graph *graph, struct link_choice *choice,
+                           bool takes_hubs, int64_t *work)
+{
+    near_node near;
+    for (size_t i = 0; i < graph->linking.search->count && choice->count < choice->max; i++)
+        if (find_candidate(graph, i, &near) && (takes_hubs || !may_be_hub(graph, near, work)))
+            keep_pruned(choice, near_number(near), choice->max);
+}
+
 static void choose_from_beam(struct vector_graph *graph, int64_t *work)
 {
     const struct graph_search *search = graph->linking.search;
     struct link_choice choice = { .links = chosen_at(graph, search->level), .max = graph->m };
-    for (enum choice_pass pass = 0; pass < PASS_COUNT; pass++) {
-        for (size_t i = 0; i < search->count && choice.count < graph->m; i++) {
-            uint32_t node = node_resolve(graph, near_number(search->beam[i]));
-            if (node == NODE_NONE || node == graph->linking.node) continue;
-            near_node near = near_make(near_distance(search->beam[i]), node);
-            if (pass == PASS_PRUNING)
-                graph_choose(graph, &near, 1, &choice, work);
-            else if (pass == PASS_ANY || !may_be_hub(graph, near, work))
-                keep_pruned(&choice, node, graph->m);
-        }
+    for (size_t i = 0; i < search->count && choice.count < choice.max;) {
+        near_node candidates[BATCH_SIZE];
+        size_t count = 0;
+        for (; i < search->count && count < BATCH_SIZE; i++)
+            count += find_candidate(graph, i, &candidates[count]);
+        graph_choose(graph, candidates, count, &choice, work);
     }
+    fill_from_beam(graph, &choice, false, work);
+    fill_from_beam(graph, &choice, true, work);
 }
 
 /* True: the search has chosen the neighbours of all levels, or is at its goal. */

@@ -1,18 +1,15 @@
 /* The beam search of a graph, for queries and for linking.
  *
  * Its time goes into waiting for memory. So it first gathers the new neighbours of some nodes, and
- * fetches their coarse planes ahead of measuring them. One beam serves all levels, of which the
- * upper ones expand only its nearest nodes, so no node is measured twice. */
+ * then measures them together. One beam serves all levels, of which the upper ones expand only its
+ * nearest nodes, so no node is measured twice. */
 #include "search/vector/graph_internal.h"
 
 #include "base/ensure.h"
 #include "base/memory.h"
 #include <math.h>
 
-#define EXPANDED  ((near_node)1)
-#define LINE_SIZE 64
-/* So many bytes of codes are on their way from memory at a time. */
-#define PREFETCH_SIZE (4 * KIB)
+#define EXPANDED ((near_node)1)
 /* `seen` has two cells for each link of a beam that is longer by this, up to a limit. */
 #define DESCENT_WIDTH  12
 #define SEEN_COUNT_MAX ((size_t)1 << 17)
@@ -24,83 +21,6 @@
 /* Coarse estimates have not steered a search if their standard deviation is more than this share
  * of the distance between the middle and the end of its beam. */
 #define NOISE_SHARE_MAX 0.6f
-/* Measuring a code takes a unit of work for so many bytes. */
-#define CODE_BYTES_PER_WORK 512
-
-/* ---- Distances ---- */
-
-/* The number of steps does not depend on where the item begins, which would be mispredicted. */
-static inline __attribute__((always_inline)) void prefetch_item(const struct paged_array *array,
-                                                                const void *item)
-{
-    size_t size = MIN(array->item_size, PREFETCH_SIZE);
-    for (size_t at = 0; at < size; at += LINE_SIZE) __builtin_prefetch((const char *)item + at);
-    __builtin_prefetch((const char *)item + size - 1);
-}
-
-void node_prefetch_code(const struct vector_graph *graph, uint32_t node)
-{
-    prefetch_item(&graph->coarse, node_coarse(graph, node));
-    prefetch_item(&graph->fine, node_fine(graph, node));
-    __asm__ volatile(""); /* gcc drops a call of a function that only prefetches */
-}
-
-static int64_t code_work(const struct vector_graph *graph)
-{
-    return 1 + (int64_t)graph->space.count / CODE_BYTES_PER_WORK;
-}
-
-/* A dead vector has only its code. Its node is then a mere stepping stone. */
-static float true_distance(const struct vector_graph *graph, struct vector vector, uint32_t node,
-                           float estimate, int64_t *work)
-{
-    struct vector other;
-    *work -= 10;
-    if (!node_find_vector(graph, node, &other)) return estimate;
-    return (float)vector_distance(&graph->space.vectors, vector, other, work);
-}
-
-/* Sets the estimate from both planes. False: it cannot be trusted. */
-static inline bool estimate(const struct vector_graph *graph, const struct vector_code *code,
-                            uint32_t node, int32_t coarse_product, float *distance)
-{
-    const struct code_space *space = &graph->space;
-    const struct coarse_plane *coarse = node_coarse(graph, node);
-    const struct fine_plane *fine = node_fine(graph, node);
-    float gap = code_gap(space, code, coarse, fine, coarse_product);
-    *distance = code_distance(space, code, coarse, gap);
-    return code_gap_is_trusted(space, code, coarse, gap,
-                               CODE_TRUST_SQUARED * (code->error + fine->error));
-}
-
-float graph_distance(const struct vector_graph *graph, uint32_t a, uint32_t b, int64_t *work)
-{
-    const struct vector_code *code = node_code(graph, a);
-    int32_t product = code_coarse_product(&graph->space, code, node_coarse(graph, b));
-    float distance;
-    struct vector vector;
-    *work -= code_work(graph);
-    if (estimate(graph, code, b, product, &distance) || !node_find_vector(graph, a, &vector))
-        return distance;
-    return true_distance(graph, vector, b, distance, work);
-}
-
-static inline float measure(const struct graph_search *search, uint32_t node,
-                            int32_t coarse_product, int64_t *work)
-{
-    float distance;
-    if (estimate(search->graph, search->code, node, coarse_product, &distance)) return distance;
-    return true_distance(search->graph, search->vector, node, distance, work);
-}
-
-float graph_search_distance(const struct graph_search *search, uint32_t node, int64_t *work)
-{
-    const struct vector_graph *graph = search->graph;
-    *work -= code_work(graph);
-    return measure(search, node,
-                   code_coarse_product(&graph->space, search->code, node_coarse(graph, node)),
-                   work);
-}
 
 /* ---- The beam ---- */
 
@@ -137,8 +57,9 @@ static void offer(struct graph_search *search, near_node near)
 /* The neighbours of some nodes that the search has not seen yet. */
 struct neighbours {
     size_t count;
-    uint32_t nodes[EXPANSIONS_MAX * GRAPH_LINKS_MAX];
+    uint32_t nodes[GRAPH_MEASURE_MAX];
 };
+static_assert((size_t)EXPANSIONS_MAX * GRAPH_LINKS_MAX <= GRAPH_MEASURE_MAX);
 
 static inline void gather(struct graph_search *search, uint32_t node, struct neighbours *fresh)
 {
@@ -153,65 +74,51 @@ static inline void gather(struct graph_search *search, uint32_t node, struct nei
     fresh->count = count;
 }
 
-static void multiply(const struct graph_search *search, const struct neighbours *fresh,
-                     const struct coarse_plane **planes, int32_t *products)
-{
-    const struct paged_array coarse = search->graph->coarse;
-    const struct code_space space = search->graph->space;
-    size_t count = fresh->count, lead = MAX(PREFETCH_SIZE / coarse.item_size, (size_t)1);
-    for (size_t i = 0; i < count; i++) {
-        /* NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): gather has written so many */
-        planes[i] = paged_array_at(&coarse, fresh->nodes[i]);
-        if (i < lead) prefetch_item(&coarse, planes[i]);
-    }
-    for (size_t i = 0; i < count; i++) {
-        if (lead < count - i) prefetch_item(&coarse, planes[i + lead]);
-        products[i] = code_coarse_product(&space, search->code, planes[i]);
-    }
-}
-
-static void expand(struct graph_search *search, struct neighbours *fresh, int64_t *work)
-{
-    const struct vector_graph *graph = search->graph;
-    const struct coarse_plane *planes[COUNT_OF(fresh->nodes)];
-    int32_t products[COUNT_OF(fresh->nodes)];
-    multiply(search, fresh, planes, products);
-    *work -= 4 + (int64_t)fresh->count * code_work(graph);
-
-    const struct code_space space = graph->space;
-    const struct vector_code code = *search->code; /* without its elements */
-    near_node nearer[COUNT_OF(fresh->nodes)];
-    near_node worst =
-        search->count < search->capacity ? UINT64_MAX : search->beam[search->count - 1];
-    size_t nearer_count = 0, doubt_count = 0;
-    for (size_t i = 0, count = fresh->count; i < count; i++) {
-        float gap = code_coarse_gap(&code, planes[i], products[i]);
-        if (!search->is_fine && code_coarse_gap_is_trusted(&space, &code, planes[i], gap)) {
-            nearer[nearer_count] =
-                near_make(code_distance(&space, &code, planes[i], gap), fresh->nodes[i]);
-            nearer_count += nearer[nearer_count] < worst;
-        } else {
-            prefetch_item(&graph->fine, node_fine(graph, fresh->nodes[i]));
-            products[doubt_count] = products[i];
-            fresh->nodes[doubt_count++] = fresh->nodes[i];
-        }
-    }
-    for (size_t i = 0; i < doubt_count; i++) {
-        uint32_t node = fresh->nodes[i];
-        nearer[nearer_count] = near_make(measure(search, node, products[i], work), node);
-        nearer_count += nearer[nearer_count] < worst;
-    }
-    for (size_t i = 0; i < nearer_count; i++) offer(search, nearer[i]);
-}
-
 /* Most nodes leave the beam before their turn, so links are fetched only for the next few. */
-static void prefetch_links(const struct graph_search *search)
+static void prefetch_next_links(const struct graph_search *search)
 {
     const struct vector_graph *graph = search->graph;
     size_t end = MIN(search->next + EXPANSIONS_MAX + LEADING_COUNT, search->count);
-    for (size_t i = search->next; search->level == 0 && i < end; i++)
-        prefetch_item(&graph->links, node_links(graph, near_number(search->beam[i]), 0));
-    __asm__ volatile(""); /* as in node_prefetch_code */
+    for (size_t i = search->next; i < end; i++)
+        paged_array_prefetch(&graph->links, node_links(graph, near_number(search->beam[i]), 0));
+    __asm__ volatile(""); /* gcc drops a call of a function that only prefetches */
+}
+
+/* A new node that passes those is expanded at once. Its links can come while the beam changes. */
+static void prefetch_new_links(const struct graph_search *search, const near_node *nearer,
+                               size_t count)
+{
+    const struct vector_graph *graph = search->graph;
+    size_t end = search->next + EXPANSIONS_MAX, soon_count = 0;
+    near_node limit = end < search->count ? search->beam[end] : UINT64_MAX;
+    uint32_t soon[GRAPH_MEASURE_MAX];
+    for (size_t i = 0; i < count; i++) {
+        soon[soon_count] = near_number(nearer[i]);
+        soon_count += nearer[i] < limit;
+    }
+    for (size_t i = 0; i < soon_count; i++)
+        paged_array_prefetch(&graph->links, node_links(graph, soon[i], 0));
+    __asm__ volatile(""); /* as above */
+}
+
+static void expand(struct graph_search *search, const struct neighbours *fresh, int64_t *work)
+{
+    if (search->level == 0) prefetch_next_links(search);
+    float distances[GRAPH_MEASURE_MAX];
+    graph_search_measure(search, fresh->nodes, fresh->count, distances, work);
+    *work -= 4;
+
+    near_node nearer[GRAPH_MEASURE_MAX];
+    near_node worst =
+        search->count < search->capacity ? UINT64_MAX : search->beam[search->count - 1];
+    size_t count = 0;
+    for (size_t i = 0; i < fresh->count; i++) {
+        /* NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): gather has written so many */
+        near_node near = nearer[count] = near_make(distances[i], fresh->nodes[i]);
+        count += near < worst;
+    }
+    if (search->level == 0) prefetch_new_links(search, nearer, count);
+    for (size_t i = 0; i < count; i++) offer(search, nearer[i]);
 }
 
 bool graph_search_level(struct graph_search *search, size_t reach, int64_t *work)
@@ -226,7 +133,6 @@ bool graph_search_level(struct graph_search *search, size_t reach, int64_t *work
             if (++taken == EXPANSIONS_MAX || search->next < LEADING_COUNT) break;
         }
         if (taken == 0) break;
-        prefetch_links(search);
         expand(search, &fresh, work);
         if (*work <= 0) return false;
     }
@@ -267,11 +173,11 @@ static void begin_at_entry(struct graph_search *search, int64_t *work)
     *work -= (int64_t)search->seen_mask / 128;
     search->count = search->next = 0;
     if (graph->entry == NODE_NONE) return;
-    /* As a neighbour it would get a coarse estimate, and so stand in the beam twice. */
     search->seen[graph->entry & search->seen_mask] = graph->entry;
     search->level = node_state(graph, graph->entry)->level;
-    search->beam[search->count++] =
-        near_make(graph_search_distance(search, graph->entry, work), graph->entry);
+    float distance;
+    graph_search_measure(search, &graph->entry, 1, &distance, work);
+    search->beam[search->count++] = near_make(distance, graph->entry);
 }
 
 struct graph_search *graph_search_create(const struct vector_graph *graph, struct vector vector,
@@ -310,13 +216,11 @@ static bool was_misled(const struct graph_search *search)
     const struct code_space *space = &search->graph->space;
     near_node last = search->beam[search->count - 1];
     const struct coarse_plane *coarse = node_coarse(search->graph, near_number(last));
-    float gap =
-        code_coarse_gap(search->code, coarse, code_coarse_product(space, search->code, coarse));
+    const struct coarse_plane *planes[LANE_COUNT] = { coarse, coarse, coarse, coarse };
+    struct code_gaps gaps = code_coarse_gaps(space, search->code, planes);
     float spread = near_distance(last) - near_distance(search->beam[search->count / 2]);
-    return code_coarse_gap_is_trusted(space, search->code, coarse, gap) &&
-           2 * space->factor * sqrtf(gap) *
-                   sqrtf(code_coarse_variance(space, search->code, coarse)) >
-               NOISE_SHARE_MAX * spread;
+    return gaps.is_trusted[0] && 2 * space->factor * sqrtf(gaps.gap[0]) * sqrtf(gaps.variance[0]) >
+                                     NOISE_SHARE_MAX * spread;
 }
 
 bool graph_search_step(struct graph_search *search, int64_t *work)
@@ -330,29 +234,6 @@ bool graph_search_step(struct graph_search *search, int64_t *work)
         search->is_fine = true;
         begin_at_entry(search, work);
     }
-}
-
-/* Both planes of a code cost far less than the vector, which they mostly spare. */
-static void refine_beam(struct graph_search *search, int64_t *work)
-{
-    const struct vector_graph *graph = search->graph;
-    size_t lead = MAX(PREFETCH_SIZE / graph->fine.item_size, (size_t)1);
-    for (size_t i = 0; i < search->count + lead; i++) {
-        if (i < search->count) {
-            uint32_t node = near_number(search->beam[i]);
-            prefetch_item(&graph->fine, node_fine(graph, node));
-            __builtin_prefetch(node_facts(graph, node));
-        }
-        if (i < lead) continue;
-        uint32_t node = near_number(search->beam[i - lead]);
-        int32_t product =
-            code_coarse_product(&graph->space, search->code, node_coarse(graph, node));
-        float distance;
-        if (estimate(graph, search->code, node, product, &distance))
-            search->beam[i - lead] = near_make(distance, node);
-    }
-    near_sort(search->beam, search->count);
-    *work -= (int64_t)search->count * code_work(graph);
 }
 
 static float least_distance(const struct graph_search *search, near_node near)
@@ -375,7 +256,9 @@ size_t graph_search_take(struct graph_search *search, struct graph_hit *hits, in
     if (isinf(least) ||
         (search->count > 1 && least == near_distance(search->beam[search->count - 1])))
         return 0;
-    refine_beam(search, work);
+    for (size_t i = 0; i < MIN(search->count, search->width); i++)
+        __builtin_prefetch(node_facts(graph, near_number(search->beam[i])));
+    graph_search_refine(search, work);
     size_t count = 0;
     for (size_t i = 0; i < search->count && count < search->width; i++) {
         uint32_t node = near_number(search->beam[i]);
@@ -392,5 +275,6 @@ size_t graph_search_take(struct graph_search *search, struct graph_hit *hits, in
 /* An expansion measures about half of a full list, and each code costs a wait for memory. */
 uint64_t graph_search_cost(const struct vector_graph *graph, size_t width)
 {
-    return (uint64_t)(width + DESCENT_WIDTH) * graph->m * (graph->space.count + 8 * LINE_SIZE);
+    return (uint64_t)(width + DESCENT_WIDTH) * graph->m *
+           (graph->space.count + 8 * CACHE_LINE_SIZE);
 }

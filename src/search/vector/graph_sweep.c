@@ -118,7 +118,6 @@ static void gather_neighbours(const struct vector_graph *graph, struct repair *r
         uint32_t node = node_resolve(graph, links[i]);
         if (!is_new_link(repair, node)) continue;
         if (links_have(repair->candidates, repair->candidate_count, node)) continue;
-        node_prefetch_code(graph, node);
         repair->candidates[repair->candidate_count++] = node;
     }
     /* A whole cluster may be gone, and have been the only way to another. The upper levels are
@@ -132,17 +131,12 @@ static void replace_links(const struct vector_graph *graph, struct repair *repai
                           int64_t *work)
 {
     near_node nearest[CANDIDATES_MAX];
-    for (size_t i = 0; i < repair->candidate_count; i++) {
-        uint32_t node = repair->candidates[i];
-        nearest[i] = near_make(graph_distance(graph, repair->node, node, work), node);
-    }
-    near_sort(nearest, repair->candidate_count);
+    graph_rank(graph, repair->node, repair->candidates, repair->candidate_count, nearest, work);
     struct link_choice choice = { .links = repair->links,
                                   .count = repair->count,
                                   .max = links_max(graph, repair->level),
                                   .keeps_long_links = repair->level == 0 };
-    for (size_t i = 0; i < repair->count; i++)
-        choice.lengths[i] = graph_distance(graph, repair->node, repair->links[i], work);
+    graph_measure(graph, repair->node, repair->links, repair->count, choice.lengths, work);
     graph_choose(graph, nearest, repair->candidate_count, &choice, work);
     repair->count = choice.count;
     for (size_t i = 0; i < repair->candidate_count && repair->count < length; i++)

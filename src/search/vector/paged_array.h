@@ -4,6 +4,10 @@
 
 #include "base/units.h"
 
+#define CACHE_LINE_SIZE 64
+/* The processor fetches the rest of a longer item by itself. */
+#define ITEM_PREFETCH_MAX (2 * KIB)
+
 struct paged_array {
     char **pages; /* owned; only a single page can be shorter than a whole one */
     size_t item_size;
@@ -23,6 +27,17 @@ static inline void *paged_array_at(const struct paged_array *array, uint32_t ind
 {
     size_t page = (size_t)((unsigned __int128)array->reciprocal * index >> 64);
     return array->pages[page] + (index - page * array->page_item_count) * array->item_size;
+}
+
+/* Fetches an item into the cache. The number of steps does not depend on where the item begins,
+ * which would be mispredicted. */
+static inline __attribute__((always_inline)) void paged_array_prefetch(
+    const struct paged_array *array, const void *item)
+{
+    size_t size = MIN(array->item_size, ITEM_PREFETCH_MAX);
+    for (size_t at = 0; at < size; at += CACHE_LINE_SIZE)
+        __builtin_prefetch((const char *)item + at);
+    if (size % CACHE_LINE_SIZE != 0) __builtin_prefetch((const char *)item + size - 1);
 }
 
 #endif

@@ -66,18 +66,27 @@ TEST_LOOP(estimates_keep_to_their_errors, 5, COUNT_OF(dimensions))
     prng_init(&prng, 2);
     code_space_init(&space, vector_space_of(VECTOR_FLOAT32, METRIC_L2, dimensions[_i]));
     double sum = 0, squares = 0;
-    for (int i = 0; i < PAIRS; i++) {
-        struct coded a = coded_create(&space, &prng, 1), b = coded_create(&space, &prng, 1);
-        double truth = vector_distance(&space.vectors, a.vector, b.vector, &(int64_t){ 0 });
-        int32_t product = code_coarse_product(&space, a.code, b.coarse);
-        float gap = code_gap(&space, a.code, b.coarse, b.fine, product);
-        ck_assert(fabs(gap - truth) <= code_margin(&space, gap, a.code->error + b.fine->error));
-        double deviations = (code_coarse_gap(a.code, b.coarse, product) - truth) /
-                            (2 * sqrt(truth * code_coarse_variance(&space, a.code, b.coarse)));
-        sum += deviations;
-        squares += deviations * deviations;
+    for (int pair = 0; pair < PAIRS; pair += LANE_COUNT) {
+        struct coded a = coded_create(&space, &prng, 1), b[LANE_COUNT];
+        const struct coarse_plane *coarse[LANE_COUNT];
+        const struct fine_plane *fine[LANE_COUNT];
+        for (size_t i = 0; i < LANE_COUNT; i++) {
+            b[i] = coded_create(&space, &prng, 1);
+            coarse[i] = b[i].coarse;
+            fine[i] = b[i].fine;
+        }
+        struct code_gaps rough = code_coarse_gaps(&space, a.code, coarse);
+        float_lanes gaps = code_fine_gaps(&space, a.code, coarse, fine).gap;
+        for (size_t i = 0; i < LANE_COUNT; i++) {
+            double truth = vector_distance(&space.vectors, a.vector, b[i].vector, &(int64_t){ 0 });
+            ck_assert(fabs(gaps[i] - truth) <=
+                      code_margin(&space, gaps[i], a.code->error + fine[i]->error));
+            double deviations = (rough.gap[i] - truth) / (2 * sqrt(truth * rough.variance[i]));
+            sum += deviations;
+            squares += deviations * deviations;
+            coded_destroy(b[i]);
+        }
         coded_destroy(a);
-        coded_destroy(b);
     }
     ck_assert_double_eq_tol(sum / PAIRS, 0, 0.5);
     ck_assert_double_eq_tol(squares / PAIRS, 1, 0.4);

@@ -226,26 +226,43 @@ TEST(a_sum_that_overflows_both_ways_is_not_nan)
     ck_assert(!isnan(distance(VECTOR_FLOAT64, METRIC_IP, a, b, 16)));
 }
 
+/* Returns the plane's product with the elements. */
+static int32_t plane_fill(uint8_t *plane, const int8_t *elements, size_t size, bool is_extreme,
+                          struct prng *prng)
+{
+    int32_t product = 0;
+    memset(plane, 0, size);
+    for (size_t i = 0; i < 2 * size; i++) {
+        int factor = is_extreme ? 15 : (int)prng_below(prng, 16);
+        plane[i % size] |= (uint8_t)(factor << i / size * 4);
+        product += elements[i] * factor;
+    }
+    return product;
+}
+
 TEST(each_product_of_codes_is_exact_at_every_length)
 {
     struct prng prng;
     prng_init(&prng, 1);
     int8_t *elements_end = (int8_t *)area_create() - ELEMENTS_PADDING;
-    uint8_t *plane_end = (uint8_t *)area_create();
+    uint8_t *plane_ends[LANE_COUNT];
+    for (size_t i = 0; i < LANE_COUNT; i++) plane_ends[i] = (uint8_t *)area_create();
     memset(elements_end, 99, ELEMENTS_PADDING);
     for (size_t size = PLANE_STEP; size <= 16384; size += size < 256 ? PLANE_STEP : size) {
         for (int is_extreme = 0; is_extreme < 2; is_extreme++) {
             int8_t *elements = elements_end - 2 * size;
-            uint8_t *plane = memset(plane_end - size, 0, size);
-            int32_t wanted = 0;
-            for (size_t i = 0; i < 2 * size; i++) {
-                int factor = is_extreme ? 15 : (int)prng_below(&prng, 16);
+            for (size_t i = 0; i < 2 * size; i++)
                 elements[i] = (int8_t)(is_extreme ? -127 : prng_between(&prng, -127, 127));
-                plane[i % size] |= (uint8_t)(factor << i / size * 4);
-                wanted += elements[i] * factor;
+            const uint8_t *planes[LANE_COUNT];
+            int32_t wanted[LANE_COUNT];
+            for (size_t i = 0; i < LANE_COUNT; i++) {
+                planes[i] = plane_ends[i] - size;
+                wanted[i] = plane_fill(plane_ends[i] - size, elements, size, is_extreme, &prng);
             }
-            for (size_t rank = 0; code_product_at(rank) != NULL; rank++)
-                ck_assert_int_eq(code_product_at(rank)(elements, plane, size), wanted);
+            for (size_t rank = 0; code_products_at(rank) != NULL; rank++) {
+                integer_lanes products = code_products_at(rank)(elements, planes, size);
+                for (size_t i = 0; i < LANE_COUNT; i++) ck_assert_int_eq(products[i], wanted[i]);
+            }
         }
     }
 }
