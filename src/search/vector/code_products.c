@@ -10,7 +10,7 @@ static int32_t product_from(const int8_t *elements, const uint8_t *plane, size_t
 }
 
 static integer_lanes products_scalar(const int8_t *elements,
-                                     const uint8_t *const planes[static LANE_COUNT], size_t size)
+                                     const uint8_t *const planes[LANE_COUNT], size_t size)
 {
     integer_lanes products = { 0 };
     for (size_t i = 0; i < LANE_COUNT; i++)
@@ -72,14 +72,14 @@ AVX2 static inline __attribute__((always_inline)) integer_lanes finish_avx2(
 }
 
 AVX2 static integer_lanes products_avx2(const int8_t *elements,
-                                        const uint8_t *const planes[static LANE_COUNT], size_t size)
+                                        const uint8_t *const planes[LANE_COUNT], size_t size)
 {
     __m256i sums[LANE_COUNT] = {};
     return finish_avx2(elements, planes, size, 0, sums);
 }
 
 VNNI static integer_lanes products_vnni(const int8_t *elements,
-                                        const uint8_t *const planes[static LANE_COUNT], size_t size)
+                                        const uint8_t *const planes[LANE_COUNT], size_t size)
 {
     __m512i sums[LANE_COUNT] = {}, mask = _mm512_set1_epi8(15);
     size_t at = 0;
@@ -119,8 +119,8 @@ static int32_t product_neon(const int8_t *elements, const uint8_t *plane, size_t
     return vaddvq_s32(sums) + product_from(elements, plane, size, at);
 }
 
-static integer_lanes products_neon(const int8_t *elements,
-                                   const uint8_t *const planes[static LANE_COUNT], size_t size)
+static integer_lanes products_neon(const int8_t *elements, const uint8_t *const planes[LANE_COUNT],
+                                   size_t size)
 {
     integer_lanes products = { 0 };
     for (size_t i = 0; i < LANE_COUNT; i++) products[i] = product_neon(elements, planes[i], size);

@@ -18,7 +18,7 @@ typedef int32_t integer_lanes __attribute__((vector_size(4 * LANE_COUNT)));
 /* Byte i of a plane has the unsigned factor of element i in its low four bits, and that of
  * element size + i in the others. */
 typedef integer_lanes (*code_products)(const int8_t *elements,
-                                       const uint8_t *const planes[static LANE_COUNT], size_t size);
+                                       const uint8_t *const planes[LANE_COUNT], size_t size);
 
 /* Returns the loops that this processor can run, the fastest for rank 0. NULL follows the last. */
 code_products code_products_at(size_t rank);

@@ -181,7 +181,8 @@ void graph_measure(const struct vector_graph *graph, uint32_t from, const uint32
                    size_t count, float *distances, int64_t *work);
 void graph_search_measure(const struct graph_search *search, const uint32_t *nodes, size_t count,
                           float *distances, int64_t *work);
-/* Estimates the beam by both planes. They cost far less than the vectors, and spare most. */
+/* Estimates the beam by both planes, and leaves it unsorted. They cost far less than the vectors
+ * that they spare. */
 void graph_search_refine(struct graph_search *search, int64_t *work);
 
 /* ---- The beam: graph_search.c ---- */

@@ -28,7 +28,7 @@ void graph_rank(const struct vector_graph *graph, uint32_t from, const uint32_t 
 }
 
 /* Candidates in the order of their distances from the node whose links are chosen. */
-struct batch {
+struct candidate_batch {
     uint32_t nodes[BATCH_SIZE];
     float distances[BATCH_SIZE];
     size_t start, end;
@@ -37,7 +37,7 @@ struct batch {
 /* A link leads the way to a candidate if it ends nearer to it. But a short step says nothing of a
  * distant cluster: its end need have no link there, and the last such link would be dropped. */
 static void drop_reached(const struct vector_graph *graph, const struct link_choice *choice,
-                         size_t at, struct batch *batch, int64_t *work)
+                         size_t at, struct candidate_batch *batch, int64_t *work)
 {
     uint32_t link = choice->links[at], *nodes = batch->nodes + batch->start;
     float length = choice->lengths[at], *distances = batch->distances + batch->start;
@@ -55,7 +55,7 @@ static void drop_reached(const struct vector_graph *graph, const struct link_cho
 }
 
 /* Each link in turn drops candidates, so that only the links' codes have to be joined. */
-static void choose_in_batch(const struct vector_graph *graph, struct batch *batch,
+static void choose_in_batch(const struct vector_graph *graph, struct candidate_batch *batch,
                             struct link_choice *choice, int64_t *work)
 {
     for (size_t at = 0; batch->start < batch->end; at++) {
@@ -72,7 +72,7 @@ void graph_choose(const struct vector_graph *graph, const near_node *candidates,
                   size_t candidate_count, struct link_choice *choice, int64_t *work)
 {
     for (size_t i = 0; i < candidate_count && choice->count < choice->max;) {
-        struct batch batch = {};
+        struct candidate_batch batch = {};
         for (; i < candidate_count && batch.end < BATCH_SIZE; i++, batch.end++) {
             batch.nodes[batch.end] = near_number(candidates[i]);
             batch.distances[batch.end] = near_distance(candidates[i]);

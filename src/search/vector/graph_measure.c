@@ -150,6 +150,5 @@ void graph_search_refine(struct graph_search *search, int64_t *work)
             distances[doubts.places[i]] = near_distance(beam[doubts.places[i]]);
         for (size_t i = 0; i < count; i++) beam[i] = near_make(distances[i], nodes[i]);
     }
-    near_sort(search->beam, search->count);
     *work -= (int64_t)search->count * code_work(graph);
 }

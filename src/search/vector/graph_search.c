@@ -259,6 +259,7 @@ size_t graph_search_take(struct graph_search *search, struct graph_hit *hits, in
     for (size_t i = 0; i < MIN(search->count, search->width); i++)
         __builtin_prefetch(node_facts(graph, near_number(search->beam[i])));
     graph_search_refine(search, work);
+    near_sort(search->beam, search->count);
     size_t count = 0;
     for (size_t i = 0; i < search->count && count < search->width; i++) {
         uint32_t node = near_number(search->beam[i]);
